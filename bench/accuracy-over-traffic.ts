@@ -4,14 +4,14 @@
  *     npx node bench/accuracy-over-traffic.ts [directory for results]
  */
 import { fileURLToPath } from 'node:url'
-import { comparisonPresentation } from '../src/commands/research/compare.ts'
-import { readScenarioFile } from '../src/commands/research/scenario-file.ts'
-import { simulateScenario } from '../src/commands/research/simulate.ts'
-import { Screen } from '../src/commands/shared/terminal.ts'
+import { readDimension } from '../src/lab/runs/arm-learners.ts'
+import { planOfArm, resolveArm } from '../src/lab/scenarios/resolve-arm.ts'
+import { comparisonPresentation } from '../src/lab/sweeps/compare.ts'
+import { readScenarioFile } from '../src/lab/sweeps/scenario-file.ts'
+import { simulateScenario } from '../src/lab/sweeps/simulate.ts'
 import type { Arm, RunResult, Scenario } from '../src/lab.ts'
-import { drawLines, type Series } from '../src/research/report/charts.ts'
-import { readDimension } from '../src/research/runs/arm-learners.ts'
-import { planOfArm, resolveArm } from '../src/research/scenarios/resolve-arm.ts'
+import { drawLines, type Series } from '../src/results/plots/charts.ts'
+import { Screen } from '../src/util/terminal/terminal.ts'
 
 /**
  * The savings that two abstracts report against an average in every step, on other tasks: DiLoCo (Douillard et al.,

@@ -7,8 +7,8 @@
  */
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { mean } from '../src/dashboard/figures.ts'
 import { type ArmResult, defineScenario, initScenario, runArm } from '../src/lab.ts'
+import { mean } from '../src/results/dashboard/figures.ts'
 import { writeLetters } from './real-data/rows.ts'
 import { inTemporaryFolder } from './real-data/run.ts'
 

@@ -11,8 +11,8 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
+import { keyPath } from '../src/daemon/state/key-place.ts'
 import { createIdentity } from '../src/peer/identity.ts'
-import { keyPath } from '../src/state/key-place.ts'
 import { builtCli, killAll, Medoid, onLoopback, setFlags } from '../test/harness/medoid-process.ts'
 
 const { values, positionals } = parseArgs({

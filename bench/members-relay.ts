@@ -5,10 +5,10 @@
  *     npx node bench/members-relay.ts
  */
 
+import { constant } from '../src/lab/simulator/links.ts'
+import { simulate } from '../src/lab/simulator/world.ts'
 import { bytes } from '../src/messaging/codec.ts'
 import type { Mesh } from '../src/messaging/mesh.ts'
-import { constant } from '../src/research/simulator/links.ts'
-import { simulate } from '../src/research/simulator/world.ts'
 import { alignColumns } from '../src/util/format.ts'
 
 const seeds = 100

@@ -7,15 +7,15 @@
  * the updates of a recorded swarm of eight. The figures leave out training, sockets, ciphers and signatures.
  */
 
-import { newSwarm } from '../src/commands/swarm/new-swarm.ts'
+import { runSimulatedSwarm } from '../src/lab/runs/simulated-swarm.ts'
+import { memberName, simLimits, simulate } from '../src/lab/simulator/world.ts'
 import { synchronousWait } from '../src/messaging/exchange.ts'
 import type { Tag } from '../src/messaging/mesh.ts'
 import { wrapMesh } from '../src/messaging/wrap-mesh.ts'
 import type { Learner } from '../src/model/learner.ts'
 import { quadraticLearner } from '../src/model/quadratic-learner.ts'
 import type { Protocol } from '../src/protocols/protocol.ts'
-import { runSimulatedSwarm } from '../src/research/runs/simulated-swarm.ts'
-import { memberName, simLimits, simulate } from '../src/research/simulator/world.ts'
+import { newSwarm } from '../src/settings/init/new-swarm.ts'
 import { alignColumns } from '../src/util/format.ts'
 import { seededRandom } from '../src/util/prng.ts'
 

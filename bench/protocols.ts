@@ -9,9 +9,9 @@
  * authors' times, which include training on a cluster.
  */
 import { join } from 'node:path'
-import { newSwarm } from '../src/commands/swarm/new-swarm.ts'
 import { type DaemonStatus, type Learner, runDaemon, type SwarmOrigin } from '../src/index.ts'
 import { protocolTable } from '../src/protocols/protocol-table.ts'
+import { newSwarm } from '../src/settings/init/new-swarm.ts'
 import { type Log, silentLog } from '../src/util/log.ts'
 import { seededRandom } from '../src/util/prng.ts'
 import { makeTemporaryDirectory } from '../src/util/temporary-directory.ts'

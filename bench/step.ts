@@ -11,7 +11,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import type { Profiler } from 'node:inspector'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { RehearsalReport } from '../src/commands/rehearsal/report.ts'
+import type { RehearsalReport } from '../src/lab/rehearsal/report.ts'
 import { alignColumns } from '../src/util/format.ts'
 
 const cli = process.argv[2] ?? join(import.meta.dirname, '../src/cli.ts')
@@ -23,13 +23,13 @@ const parts = Object.entries({
   'garbage collection': /^\(garbage collector\)/,
   'training and measuring': /onnxruntime|tensorflow|src\/(model|data)\//,
   rule: /src\/gar\//,
-  'protocol, quantisation': /src\/(protocols|local-steps|agreement)\//,
+  'protocol, quantisation': /src\/(protocols|agreement)\//,
   'ciphers, signatures, hashes': /node:internal\/crypto|libp2p-noise|@noble/,
   'socket writes': /^write(v|Buffer) /,
   'peer store': /peer-store/,
   'libp2p and its events': /libp2p|node:internal\/event_target/,
-  mesh: /src\/(peer|gossip|messaging|waiting)\//,
-  'status, record, log': /src\/(daemon|commands|dashboard)\//,
+  mesh: /src\/(peer|gossip|messaging)\//,
+  'status, record, log': /src\/(daemon|cli|results)\//,
 })
 const names = [...parts.map(([name]) => name), 'other']
 

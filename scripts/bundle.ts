@@ -28,7 +28,7 @@ const libraries = ['src/index.ts', 'src/lab.ts', 'src/protocol.ts']
 const client = 'src/client.ts'
 
 /** These programs load modules of users, which may import the libraries. */
-const hostsOfUserCode = ['src/cli.ts', 'src/commands/research/run-process.ts']
+const hostsOfUserCode = ['src/cli.ts', 'src/lab/sweeps/run-process.ts']
 
 /**
  * @param out the folder that becomes dist/
@@ -138,7 +138,7 @@ const daemonStaysWhole: Plugin = {
       return { namespace, path: slashed(relative(root, join(resolveDir, path))) }
     })
     bundler.onLoad({ filter: /\.ts$/, namespace }, ({ path }) => ({
-      contents: `import './src/commands/swarm/up.ts'\nexport * from './${path}'`,
+      contents: `import './src/cli/swarm/up.ts'\nexport * from './${path}'`,
       resolveDir: root,
     }))
   },

@@ -32,8 +32,8 @@ async function writeJavaScript(out: string): Promise<void> {
 
 /** Returns the paths of the bundled files. */
 async function bundleDashboard(out: string): Promise<string[]> {
-  const sources = join(root, 'src/dashboard/browser')
-  const outdir = join(out, 'dashboard/browser')
+  const sources = join(root, 'src/results/dashboard/browser')
+  const outdir = join(out, 'results/dashboard/browser')
   const { metafile } = await build({
     absWorkingDir: root,
     entryPoints: [join(sources, 'page.tsx'), join(sources, 'page.css')],
@@ -56,7 +56,7 @@ async function bundleDashboard(out: string): Promise<string[]> {
 async function writeKernels(out: string): Promise<void> {
   const binaries = {
     'gar/kernels/simd/kernels.wasm': await compileKernels(),
-    'research/protocols/two-server/ring/ring.wasm': await compileRing(),
+    'protocols/papers/two-server/ring/ring.wasm': await compileRing(),
   }
   for (const [name, binary] of Object.entries(binaries)) {
     mkdirSync(dirname(join(out, name)), { recursive: true })

@@ -13,5 +13,5 @@ export function compileKernels(): Promise<Uint8Array> {
 
 /** The arithmetic in Z_2^64 of the two servers. */
 export function compileRing(): Promise<Uint8Array> {
-  return assemble({ folder: 'src/research/protocols/two-server/ring/assembly', flags: [] })
+  return assemble({ folder: 'src/protocols/papers/two-server/ring/assembly', flags: [] })
 }

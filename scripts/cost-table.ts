@@ -1,6 +1,7 @@
 /** The table of docs/guides/large-models.md. `scripts/settings.ts` writes it. */
-import { newSwarm } from '../src/commands/swarm/new-swarm.ts'
+
 import { predictCost } from '../src/daemon/cost/predict-cost.ts'
+import { newSwarm } from '../src/settings/init/new-swarm.ts'
 import { formatBytes } from '../src/util/format.ts'
 
 const examples = [

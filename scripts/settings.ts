@@ -63,17 +63,17 @@ function attackList(): string {
   )
 }
 
-/** The folders of the protocols that are not in src/research/protocols. */
+/** The folders of the protocols that are not in src/protocols/papers. */
 const protocolFolders: Readonly<Record<string, string>> = {
   learn: 'src/agreement',
-  'local-steps': 'src/local-steps',
+  'local-steps': 'src/protocols/local-steps',
 }
 
 /** A protocol's page describes it. */
 function protocolList(): string {
   return definitions(
     Object.entries(protocolTable).map(([name, { page = name }]) => {
-      const folder = protocolFolders[page] ?? `src/research/protocols/${page}`
+      const folder = protocolFolders[page] ?? `src/protocols/papers/${page}`
       const link = `[${code(name)}](${fromReference(`${folder}/README.md`)})`
       return [link, parametersCell(protocolTable, name) || 'no parameters']
     }),

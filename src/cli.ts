@@ -1,19 +1,16 @@
 /** The command line: parses the arguments, calls a command, and returns its exit code. */
 import { readFileSync } from 'node:fs'
 import { Command, CommanderError, Help, type Option } from 'commander'
-import { declareAudit } from './commands/audit/declare.ts'
-import { declareDoctor } from './commands/doctor/declare.ts'
-import * as models from './commands/models/declare.ts'
-import * as research from './commands/research/declare.ts'
-import { type CommandContext, watchRepeatedOptions } from './commands/shared/declaration.ts'
-import { type ExitCode, exitCodeOf, exitCodes } from './commands/shared/exit-codes.ts'
-import { endOfProgramHelp, formatProgramHelp, programDescription } from './commands/shared/program-help.ts'
-import { onStopRequest } from './commands/shared/stop-requests.ts'
-import { flushOutput, onOutputFailure, Screen } from './commands/shared/terminal.ts'
-import { declareStudy } from './commands/study/declare.ts'
-import { declareSupport } from './commands/support/declare.ts'
-import * as swarm from './commands/swarm/declare.ts'
-import { declareVerify } from './commands/verify/declare.ts'
+import { declareAudit } from './cli/audit/declare.ts'
+import { declareDoctor } from './cli/doctor/declare.ts'
+import * as research from './cli/lab/declare.ts'
+import * as models from './cli/models/declare.ts'
+import { type CommandContext, watchRepeatedOptions } from './cli/shared/declaration.ts'
+import { endOfProgramHelp, formatProgramHelp, programDescription } from './cli/shared/program-help.ts'
+import { declareStudy } from './cli/study/declare.ts'
+import { declareSupport } from './cli/support/declare.ts'
+import * as swarm from './cli/swarm/declare.ts'
+import { declareVerify } from './cli/verify/declare.ts'
 import { withoutCredentials } from './util/credentials.ts'
 import {
   leastAddressSpace,
@@ -21,6 +18,9 @@ import {
   restartForAddressSpace,
 } from './util/machine/address-space.ts'
 import { noDebugger } from './util/module-file.ts'
+import { type ExitCode, exitCodeOf, exitCodes } from './util/terminal/exit-codes.ts'
+import { onStopRequest } from './util/terminal/stop-requests.ts'
+import { flushOutput, onOutputFailure, Screen } from './util/terminal/terminal.ts'
 
 restartForAddressSpace([noDebugger])
 

@@ -20,18 +20,18 @@
 
 // Run a peer.
 
-export type { PeerReport as DaemonReport } from './commands/swarm/conclude-peer.ts'
-export type { EmbeddedPeerOptions as DaemonOptions } from './commands/swarm/embedded-options.ts'
-export { runEmbeddedPeer as runDaemon } from './commands/swarm/embedded-peer.ts'
-export type { DaemonWarning } from './commands/swarm/embedded-warnings.ts'
+export type { EmbeddedPeerOptions as DaemonOptions } from './daemon/embedded/embedded-options.ts'
+export { runEmbeddedPeer as runDaemon } from './daemon/embedded/embedded-peer.ts'
+export type { DaemonWarning } from './daemon/embedded/embedded-warnings.ts'
+export type { PeerReport as DaemonReport } from './daemon/launch/conclude-peer.ts'
 export type { AttackChoice } from './daemon/learner/attacker.ts'
 export type { SwarmOrigin } from './daemon/membership/find-swarm.ts'
 export { askStatus } from './daemon/status/control-socket.ts'
-export type { DaemonStatus } from './status/status.ts'
-export type { OwnRuleCopy } from './swarm-file/own-rule-setting.ts'
-export { type ResolvedSwarm, resolveSwarm } from './swarm-file/resolve-swarm.ts'
-export { formatSwarmFile, parseSwarmFile, readSwarmFile } from './swarm-file/swarm-file.ts'
-export type { SwarmInput, SwarmSettings } from './swarm-file/swarm-schema.ts'
+export type { DaemonStatus } from './results/status/status.ts'
+export type { OwnRuleCopy } from './settings/swarm-file/own-rule-setting.ts'
+export { type ResolvedSwarm, resolveSwarm } from './settings/swarm-file/resolve-swarm.ts'
+export { formatSwarmFile, parseSwarmFile, readSwarmFile } from './settings/swarm-file/swarm-file.ts'
+export type { SwarmInput, SwarmSettings } from './settings/swarm-file/swarm-schema.ts'
 
 // Train a model.
 

@@ -7,24 +7,9 @@
  * @module medoid/lab
  */
 
-export { type RunScenarioOptions, runComparison, runScenario } from './commands/research/run-scenario.ts'
-export { runAnyArm as runArm } from './commands/research/scripts/run-any-arm.ts'
-export {
-  type SimulateSwarmOptions,
-  type SwarmSimulation,
-  simulateSwarm,
-} from './commands/research/simulate-swarm.ts'
-export {
-  type InitOptions,
-  type InitScenario,
-  type InitSettings,
-  initScenario,
-  initSettings,
-} from './commands/swarm/init-settings.ts'
-export { type QuadraticLearnerOptions, quadraticLearner } from './model/quadratic-learner.ts'
-export type { MeanMinMax } from './research/report/mean-min-max.ts'
-export type { SimulatedSiteSummary, WorstSite } from './research/report/sites/site-results.ts'
-export type { ArmSummary } from './research/report/summary.ts'
+export type { MeanMinMax } from './lab/report/mean-min-max.ts'
+export type { SimulatedSiteSummary, WorstSite } from './lab/report/sites/site-results.ts'
+export type { ArmSummary } from './lab/report/summary.ts'
 export type {
   CurvePoint,
   FinalMeasurement,
@@ -32,18 +17,18 @@ export type {
   RunOutcome,
   RunResult,
   SiteMeasurement,
-} from './research/results.ts'
-export type { MeasuredContraction, SpreadRecord, VectorSpread } from './research/run-measurements.ts'
-export type { ArmResult, RunArmOptions, SimulatedScriptOptions } from './research/runs/run-arm.ts'
-export type { Adversary } from './research/runs/simulated-attackers.ts'
+} from './lab/results.ts'
+export type { MeasuredContraction, SpreadRecord, VectorSpread } from './lab/run-measurements.ts'
+export type { ArmResult, RunArmOptions, SimulatedScriptOptions } from './lab/runs/run-arm.ts'
+export type { Adversary } from './lab/runs/simulated-attackers.ts'
 export {
   runSimulatedSwarm,
   type SimulatedRun,
   type SimulatedSwarmOptions,
-} from './research/runs/simulated-swarm.ts'
-export type { Criterion, FinalFigures, ScenarioClaim } from './research/scenarios/claim.ts'
-export { type Arm, defineScenario, type Scenario, type ScenarioInput } from './research/scenarios/scenario.ts'
-export type { ArmSettings } from './research/scenarios/scenario-schema.ts'
+} from './lab/runs/simulated-swarm.ts'
+export type { Criterion, FinalFigures, ScenarioClaim } from './lab/scenarios/claim.ts'
+export { type Arm, defineScenario, type Scenario, type ScenarioInput } from './lab/scenarios/scenario.ts'
+export type { ArmSettings } from './lab/scenarios/scenario-schema.ts'
 export {
   constant as constantLatency,
   exponential as exponentialLatency,
@@ -51,7 +36,22 @@ export {
   type Link,
   logNormal as logNormalLatency,
   uniform as uniformLatency,
-} from './research/simulator/links.ts'
-export { hashTrace } from './research/simulator/trace.ts'
-export { wiretap } from './research/simulator/wiretap.ts'
-export { type ReportedFault, type SimOptions, type SimWorld, simulate } from './research/simulator/world.ts'
+} from './lab/simulator/links.ts'
+export { hashTrace } from './lab/simulator/trace.ts'
+export { wiretap } from './lab/simulator/wiretap.ts'
+export { type ReportedFault, type SimOptions, type SimWorld, simulate } from './lab/simulator/world.ts'
+export {
+  type InitOptions,
+  type InitScenario,
+  type InitSettings,
+  initScenario,
+  initSettings,
+} from './lab/sweeps/init-settings.ts'
+export { type RunScenarioOptions, runComparison, runScenario } from './lab/sweeps/run-scenario.ts'
+export { runAnyArm as runArm } from './lab/sweeps/scripts/run-any-arm.ts'
+export {
+  type SimulateSwarmOptions,
+  type SwarmSimulation,
+  simulateSwarm,
+} from './lab/sweeps/simulate-swarm.ts'
+export { type QuadraticLearnerOptions, quadraticLearner } from './model/quadratic-learner.ts'

@@ -1,9 +1,10 @@
 /** The parts of a simulated swarm whose sites train in Python. */
-import { newSwarm } from '../../src/commands/swarm/new-swarm.ts'
+
 import type { TensorRange } from '../../src/gar/leeway.ts'
 import type { Learner } from '../../src/model/learner.ts'
-import { chooseTables } from '../../src/swarm-file/choose-tables.ts'
-import { type ResolvedSwarm, resolveSwarm } from '../../src/swarm-file/resolve-swarm.ts'
+import { newSwarm } from '../../src/settings/init/new-swarm.ts'
+import { chooseTables } from '../../src/settings/swarm-file/choose-tables.ts'
+import { type ResolvedSwarm, resolveSwarm } from '../../src/settings/swarm-file/resolve-swarm.ts'
 
 export interface ScriptShape {
   readonly dimension: number

@@ -6,8 +6,8 @@
  */
 import { parseAttack } from '../../src/attack/parse-attack.ts'
 import type { TensorRange } from '../../src/gar/leeway.ts'
-import { runSimulatedSwarm } from '../../src/research/runs/simulated-swarm.ts'
-import { simulationOptions } from '../../src/research/runs/simulation-options.ts'
+import { runSimulatedSwarm } from '../../src/lab/runs/simulated-swarm.ts'
+import { simulationOptions } from '../../src/lab/runs/simulation-options.ts'
 import { receiveVector, sendVector } from './pipe.ts'
 import { newScriptSwarm, type ScriptShape, scriptLearner, withScriptTables } from './script-swarm.ts'
 

@@ -9,7 +9,7 @@ import { hashPayload, payloadDigest } from '../../src/gossip/chunks.ts'
 import { encodeRequest } from '../../src/gossip/pull-frames.ts'
 import type { Tag } from '../../src/messaging/mesh.ts'
 import { unsentBytes } from '../../src/peer/base/internals.ts'
-import type { DaemonStatus } from '../../src/status/status.ts'
+import type { DaemonStatus } from '../../src/results/status/status.ts'
 import { type HostilePeer, openSocket, yamuxHeader } from '../../test/harness/hostile-peer.ts'
 import type { DatagramPeer } from '../../test/unit/peer/datagram-peer.ts'
 

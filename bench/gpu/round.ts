@@ -12,7 +12,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
-import type { DaemonReport } from '../../src/status/status.ts'
+import type { DaemonReport } from '../../src/results/status/status.ts'
 import { Medoid, onLoopback, setFlags } from '../../test/harness/medoid-process.ts'
 
 const root = join(import.meta.dirname, '../..')

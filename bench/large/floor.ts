@@ -5,7 +5,7 @@ import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { parseRule } from '../../src/gar/pipeline.ts'
-import { updateBytes } from '../../src/local-steps/updates/updates.ts'
+import { updateBytes } from '../../src/protocols/local-steps/updates/updates.ts'
 
 const pathOf = (name: string) => fileURLToPath(new URL(name, import.meta.url))
 

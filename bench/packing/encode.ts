@@ -5,10 +5,10 @@
  * Python first sends the initial model. In each round it sends all trained models, and receives the next model.
  */
 import { writeFileSync } from 'node:fs'
-import { asInRounds } from '../../src/local-steps/round-rule.ts'
-import { memoryStore } from '../../src/local-steps/round-store.ts'
-import { errorFeedback } from '../../src/local-steps/updates/error-feedback.ts'
-import { encodeUpdate, positionAt, updateFormatOf } from '../../src/local-steps/updates/updates.ts'
+import { asInRounds } from '../../src/protocols/local-steps/round-rule.ts'
+import { memoryStore } from '../../src/protocols/local-steps/round-store.ts'
+import { errorFeedback } from '../../src/protocols/local-steps/updates/error-feedback.ts'
+import { encodeUpdate, positionAt, updateFormatOf } from '../../src/protocols/local-steps/updates/updates.ts'
 import { combineFor } from '../../src/protocols/run-options.ts'
 import { subtract } from '../../src/protocols/vectors.ts'
 import { loadVector } from '../../src/util/stored-data.ts'

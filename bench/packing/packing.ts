@@ -11,7 +11,7 @@ import { join } from 'node:path'
 import { quantisedRanges } from '../../src/gar/kernels/quantisation.ts'
 import { chunkAt, chunkCount } from '../../src/gossip/chunks.ts'
 import { packChunk, unpackChunk } from '../../src/gossip/packing.ts'
-import { updateHeaderBytes } from '../../src/local-steps/updates/update-passes.ts'
+import { updateHeaderBytes } from '../../src/protocols/local-steps/updates/update-passes.ts'
 import { makeTemporaryDirectory } from '../../src/util/temporary-directory.ts'
 
 function compressedBits(update: Uint8Array): number {

@@ -2,7 +2,7 @@
  * Estimates how much of each site's update a model has received. The error of a round cannot tell a missing update
  * from coarse quantisation. A least-squares fit can, because quantisation errors hardly correlate with any one update.
  */
-import { type ComplexVector, leastSquares } from '../../src/research/protocols/draco/complex.ts'
+import { type ComplexVector, leastSquares } from '../../src/protocols/papers/draco/complex.ts'
 
 type Vector = readonly number[]
 

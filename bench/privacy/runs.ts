@@ -1,12 +1,12 @@
 /** What the benchmarks of private swarms share: the settings, the runs, and a file that keeps their results. */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs'
+import { createArmLearners } from '../../src/lab/runs/arm-learners.ts'
+import { runArm } from '../../src/lab/runs/run-arm.ts'
+import { checkArm } from '../../src/lab/scenarios/check-arm.ts'
+import { resolveArm } from '../../src/lab/scenarios/resolve-arm.ts'
+import { type ArmInput, armSchema } from '../../src/lab/scenarios/scenario-schema.ts'
 import { type InitScenario, initScenario } from '../../src/lab.ts'
 import type { Evaluation } from '../../src/model/learner.ts'
-import { createArmLearners } from '../../src/research/runs/arm-learners.ts'
-import { runArm } from '../../src/research/runs/run-arm.ts'
-import { checkArm } from '../../src/research/scenarios/check-arm.ts'
-import { resolveArm } from '../../src/research/scenarios/resolve-arm.ts'
-import { type ArmInput, armSchema } from '../../src/research/scenarios/scenario-schema.ts'
 
 export const members = 7
 

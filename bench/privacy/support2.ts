@@ -10,7 +10,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { drawLines, type Panel } from '../../src/research/report/charts.ts'
+import { drawLines, type Panel } from '../../src/results/plots/charts.ts'
 import { permutation, seededRandom } from '../../src/util/prng.ts'
 import { Cells, members, printRow, type Run, scoreOf, settingsFor } from './runs.ts'
 

@@ -3,9 +3,9 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseRule, type ReadyRule } from '../../src/gar/pipeline.ts'
+import type { ArmSettings } from '../../src/lab/scenarios/scenario-schema.ts'
 import { defineScenario, initScenario, runArm, type ScenarioInput } from '../../src/lab.ts'
 import type { Evaluation } from '../../src/model/learner.ts'
-import type { ArmSettings } from '../../src/research/scenarios/scenario-schema.ts'
 import { changeSettings, laterDefences } from '../robustness/methods.ts'
 
 export interface RealRun {

@@ -1,6 +1,6 @@
 /** Draws the README's picture: a few learning curves, each with its name and result at its end. */
-import { pointsOf, render } from '../../src/research/report/charts.ts'
-import { stylesOf } from '../../src/research/report/series-styles.ts'
+import { pointsOf, render } from '../../src/results/plots/charts.ts'
+import { stylesOf } from '../../src/results/plots/series-styles.ts'
 import type { Measurements, Seeds } from './measurements.ts'
 import { signFlip } from './plan.ts'
 

@@ -10,9 +10,9 @@
  */
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
+import { keyPath } from '../../src/daemon/state/key-place.ts'
+import { makeStateDirectory } from '../../src/daemon/state/state-directory.ts'
 import { readOrCreateIdentity } from '../../src/peer/identity.ts'
-import { keyPath } from '../../src/state/key-place.ts'
-import { makeStateDirectory } from '../../src/state/state-directory.ts'
 import { setFlags } from '../../test/harness/medoid-process.ts'
 import { RestartableSwarm } from '../../test/harness/restartable-swarm.ts'
 import { describeSeeds, inTemporaryFolder } from '../real-data/run.ts'

@@ -1,5 +1,5 @@
 /** Draws one task's score by round: without attack, and for each rule under its own worst attack. */
-import { drawLines, type Series } from '../../src/research/report/charts.ts'
+import { drawLines, type Series } from '../../src/results/plots/charts.ts'
 import { type Cell, meanCurve, type Row } from './summary.ts'
 
 const names: Readonly<Record<string, string>> = {

@@ -2,7 +2,7 @@
 import type { StepReport } from '../../src/agreement/step-report.ts'
 import { openAggregator } from '../../src/daemon/learner/open-aggregator.ts'
 import type { Influence } from '../../src/daemon/status/influence.ts'
-import type { RoundObserver } from '../../src/research/runs/simulated-swarm.ts'
+import type { RoundObserver } from '../../src/lab/runs/simulated-swarm.ts'
 import { Cleanup } from '../../src/util/cleanup.ts'
 
 export interface ObservedRound {

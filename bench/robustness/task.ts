@@ -1,6 +1,6 @@
 /** What the command needs from a task. */
 import type { Attack } from '../../src/attack/parse-attack.ts'
-import type { AttackerResult } from '../../src/research/results.ts'
+import type { AttackerResult } from '../../src/lab/results.ts'
 import type { Method } from './methods.ts'
 import type { ObservedRound } from './round-recorder.ts'
 

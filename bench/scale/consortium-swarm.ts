@@ -4,10 +4,10 @@ import { readFile } from 'node:fs/promises'
 import { getPriority, setPriority } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
+import { keyPath } from '../../src/daemon/state/key-place.ts'
+import { makeStateDirectory } from '../../src/daemon/state/state-directory.ts'
 import { readOrCreateIdentity } from '../../src/peer/identity.ts'
-import { keyPath } from '../../src/state/key-place.ts'
-import { makeStateDirectory } from '../../src/state/state-directory.ts'
-import type { DaemonReport } from '../../src/status/status.ts'
+import type { DaemonReport } from '../../src/results/status/status.ts'
 import { builtCli, killAll, Medoid, onLoopback, setFlags } from '../../test/harness/medoid-process.ts'
 
 export interface ConsortiumPlan {

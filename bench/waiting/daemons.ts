@@ -13,7 +13,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
 import { parseArgs, promisify } from 'node:util'
-import type { DaemonReport } from '../../src/status/status.ts'
+import type { DaemonReport } from '../../src/results/status/status.ts'
 import { alignColumns } from '../../src/util/format.ts'
 
 const sizes = [17_834, 5200, 3900, 2800, 2100, 1500, 900, 190]

@@ -1,7 +1,7 @@
 """The Python side of `medoid track`. Training scripts never import it.
 
 It reads one line of JSON for each request, and answers on file descriptor 3. The first request names the tracker. Each
-further one is a whole run (`TrackedRun` in src/commands/support/tracked-runs.ts), with `keepNames`. An answer has
+further one is a whole run (`TrackedRun` in src/lab/tracking/tracked-runs.ts), with `keepNames`. An answer has
 `written`, the number of new points, or else `missing` or `failure` with a reason. A failure may have a `remedy`.
 """
 

@@ -8,8 +8,8 @@ export const sections: Readonly<Record<string, readonly string[]>> = {
   Guides: ['docs/guides/*.md'],
   Background: ['docs/{concepts,threat-model,results,upgrading}.md', 'bench/**/README.md'],
   Reference: ['docs/reference/*.md'],
-  Specifications: ['src/!(research)/**/*.md', 'python/README.md'],
-  'Research protocols': ['src/research/**/*.md'],
+  Specifications: ['src/!(protocols)/**/*.md', 'src/protocols/local-steps/*.md', 'python/README.md'],
+  'Research protocols': ['src/protocols/papers/**/*.md'],
   Examples: ['examples/**/README.md'],
   Project: [
     '{CHANGELOG,CONTRIBUTING,SECURITY}.md',

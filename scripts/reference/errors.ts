@@ -1,9 +1,9 @@
 /** The lists of ERRORS.md. Each code's meaning is the doc comment above its message. */
 import { globSync } from 'node:fs'
-import { exitCodeOf, exitCodes } from '../../src/commands/shared/exit-codes.ts'
 import { type FaultKind, verdictOf } from '../../src/messaging/fault.ts'
 import { type ConnectionRefusal, refusalVerdicts } from '../../src/peer/errors.ts'
 import { CodedError } from '../../src/util/coded-error.ts'
+import { exitCodeOf, exitCodes } from '../../src/util/terminal/exit-codes.ts'
 import { type DocComment, inClone, memberComments, readSource } from './doc-comments.ts'
 import { code, definitions, table } from './table.ts'
 
@@ -83,7 +83,7 @@ function verdictList(comments: readonly DocComment[], verdict: (name: string) =>
 
 function exitCodeTable(names: readonly string[]): string {
   const patterns = [...Map.groupBy(names, prefixOf)].flatMap(([prefix, group]) => exitPatterns(prefix, group))
-  const rows = memberComments('src/commands/shared/exit-codes.ts', 'exitCodes').map(({ name, summary }) => {
+  const rows = memberComments('src/util/terminal/exit-codes.ts', 'exitCodes').map(({ name, summary }) => {
     const number = exitCodes[name as keyof typeof exitCodes]
     const errors = patterns.filter(({ exitCode }) => exitCode === number).map(({ pattern }) => code(pattern))
     return [`${number}`, code(name), summary, errors.join(', ')]

@@ -1,6 +1,6 @@
 /** The lists of FILES.md. */
 import { sep } from 'node:path'
-import { type StateFile, stateFiles } from '../../src/state/state-files.ts'
+import { type StateFile, stateFiles } from '../../src/daemon/state/state-files.ts'
 import { runPaths, studyPaths } from '../../src/study/study-directory.ts'
 import { fromReference, memberComments, withPageLinks } from './doc-comments.ts'
 import { code, definitions } from './table.ts'
@@ -51,7 +51,7 @@ export function stateFileList(): string {
   const files = Object.entries<StateFile>(stateFiles).filter(([name]) => !bookkeeping.includes(name))
   const described = definitions(files.map(([name, { about }]) => [code(name), withPageLinks(about)]))
 
-  const source = fromReference('src/state/state-files.ts')
+  const source = fromReference('src/daemon/state/state-files.ts')
   return `${described}\n\nThese files are [medoid's own bookkeeping](${source}): ${bookkeeping.map(code).join(', ')}.`
 }
 

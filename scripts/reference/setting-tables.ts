@@ -1,8 +1,8 @@
 /** The settings of swarm files and scenarios in SETTINGS.md. Each meaning stands once in the manual. */
 import { isDeepStrictEqual } from 'node:util'
-import { newSwarm } from '../../src/commands/swarm/new-swarm.ts'
-import { scenarioRows } from '../../src/research/scenarios/scenario-schema.ts'
-import { settingRows } from '../../src/swarm-file/swarm-schema.ts'
+import { scenarioRows } from '../../src/lab/scenarios/scenario-schema.ts'
+import { newSwarm } from '../../src/settings/init/new-swarm.ts'
+import { settingRows } from '../../src/settings/swarm-file/swarm-schema.ts'
 import { type SettingRow, valueAt } from '../../src/util/settings-table.ts'
 import { fromReference } from './doc-comments.ts'
 import { bareRanges, code, definitions } from './table.ts'
@@ -25,7 +25,7 @@ const plainSections = [
 
 /** Settings that another page explains further. */
 const explainedAt: Readonly<Record<string, string>> = {
-  'agreement.commitReveal': 'src/local-steps/README.md',
+  'agreement.commitReveal': 'src/protocols/local-steps/README.md',
   'agreement.profile': 'src/agreement/README.md',
   'membership.sizes': 'src/gar/README.md#lenient',
   lookupTables: 'src/gar/README.md#embedding-tables',

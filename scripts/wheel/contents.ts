@@ -7,7 +7,7 @@
 import { hash } from 'node:crypto'
 import { globSync } from 'node:fs'
 import { join } from 'node:path'
-import { trackerPackages } from '../../src/commands/support/trackers.ts'
+import { trackerPackages } from '../../src/lab/tracking/trackers.ts'
 import { download } from '../download-package.js'
 import { bundledComponents, nodeComponent, packageComponent } from '../packaging/components.ts'
 import { builtFiles, file, pythonFiles, text, tree, within } from '../packaging/entries.ts'

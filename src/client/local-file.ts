@@ -1,6 +1,6 @@
 /**
  * Keeps the tensors of the option `local` in the state directory. No other member could hand them back after a restart.
- * The file is that of python/medoid/_local.py, and state/local-tensors.ts finds it by the start of its header.
+ * The file is that of python/medoid/_local.py, and daemon/state/local-tensors.ts finds it by the start of its header.
  */
 import { randomBytes } from 'node:crypto'
 import { createReadStream, statSync } from 'node:fs'

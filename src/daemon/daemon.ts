@@ -6,7 +6,7 @@
 
 import type { PeerId } from '../messaging/mesh.ts'
 import type { Learner } from '../model/learner.ts'
-import type { DaemonReport } from '../status/status.ts'
+import type { DaemonReport } from '../results/status/status.ts'
 import { Cleanup } from '../util/cleanup.ts'
 import { withChildSignal } from '../util/signal.ts'
 import type { KnownSwarm } from './membership/find-swarm.ts'
@@ -57,13 +57,13 @@ async function runStages(options: CompleteOptions, cleanup: Cleanup): Promise<Da
   // 1. Lock the state directory, and read or create the key. The others give up a disconnected member within seconds,
   //    whereas stage 2 can take minutes. So a restarted member says that it is back before it does anything slow.
   //    A founder that needs its script to find this directory has said so meanwhile too
-  //    (commands/swarm/script-directory.ts, with run/announce-early.ts).
+  //    (daemon/launch/script-directory.ts, with run/announce-early.ts).
   const peer = await openPeer(options, cleanup)
   const stored = await findUnfinishedSwarm(peer)
   const announcement = await announceReturn(peer, stored)
 
   // 2. Get the settings, and check them. A script starts here too, except that of a new founder, which the caller has
-  //    started to learn its model (commands/swarm/up-trainer.ts), and that of a joiner without a number, which waits for 3.
+  //    started to learn its model (daemon/launch/up-trainer.ts), and that of a joiner without a number, which waits for 3.
   const checked = await settleSwarm(peer, { stored })
 
   // 3. Gather the members.

@@ -325,7 +325,7 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   /** Warning: Too many members were away, so all skip to a later round. */
   DAEMON_SKIPPED: ({ step, from }) =>
     `Round ${step} cannot end, because too many members rejoin only in a later round. The swarm ${from > step ? `goes on at round ${from}` : 'repeats it'}.`,
-  /** DRACO and BTARD [need the wasm backend](src/research/protocols/draco/README.md). */
+  /** DRACO and BTARD [need the wasm backend](src/protocols/papers/draco/README.md). */
   DAEMON_WRONG_BACKEND: ({ protocol, backend }) =>
     `Under ${protocol} members compare gradients bit by bit, and the backend ${backend} is not bit-identical to wasm, which all members use. Leave out --backend, or set it to wasm.`,
   /** The swarm needs this peer's `--trainer` or own learner. */

@@ -1,5 +1,5 @@
 /** The wait policies, the options and the result of an exchange (exchange.ts). */
-import type { RoundWaiting } from '../waiting/interfaces.ts'
+
 import type { Codec, Decoder } from './codec.ts'
 import type { AdaptiveDeadline } from './deadlines/adaptive-deadline.ts'
 import type { Attendance } from './deadlines/attendance.ts'
@@ -7,6 +7,7 @@ import type { Pacemaker } from './deadlines/pacemaker.ts'
 import type { Patience } from './deadlines/patience.ts'
 import type { UsualTimes } from './deadlines/usual-times.ts'
 import type { Milliseconds, PeerId } from './mesh.ts'
+import type { RoundWaiting } from './waiting/interfaces.ts'
 
 export type WaitPolicy =
   | { readonly policy: 'quorum' }
@@ -26,7 +27,7 @@ export interface SynchronousPolicy {
   readonly patience?: Patience
   /** Lets `patience` wait for members that are always slow. It applies only in exchanges with a pacemaker. */
   readonly usualTimes?: UsualTimes
-  /** Rounds with commitments, and LEARN with a limit, wait by this alone (waiting/round-wait.ts). @default by `deadlineMs` */
+  /** Rounds with commitments, and LEARN with a limit, wait by this alone (messaging/waiting/round-wait.ts). @default by `deadlineMs` */
   readonly rounds?: RoundWaiting
   /** Whether a protocol that could average fewer values waits for all but f, also after the deadline. @default false */
   readonly pauses?: boolean

@@ -11,7 +11,7 @@
  *   data, or at their usual speed, get longer (patience.ts).
  *
  * exchange-wait.ts decides when an exchange ends, also under LEARN without a timetable. Rounds with commitments, and
- * those of LEARN with one, do not use this file. They wait by waiting/round-wait.ts.
+ * those of LEARN with one, do not use this file. They wait by messaging/waiting/round-wait.ts.
  *
  * Assumes: at most f of the n members attack or stay silent for good.
  *
@@ -23,7 +23,6 @@
  *   the next deadline (pacemaker.ts, src/agreement/PROOFS.md 6).
  */
 import { withChildSignal } from '../util/signal.ts'
-import type { WaitSettings } from '../waiting/wait-times.ts'
 import { AdaptiveDeadline, fixedDeadlineMs } from './deadlines/adaptive-deadline.ts'
 import { Attendance } from './deadlines/attendance.ts'
 import { ExchangeDeadline } from './deadlines/exchange-deadline.ts'
@@ -39,6 +38,7 @@ import type {
 import { ExchangeWait } from './exchange-wait.ts'
 import type { Mesh, Tag } from './mesh.ts'
 import { SenderTable } from './sender-table.ts'
+import type { WaitSettings } from './waiting/wait-times.ts'
 
 export type { CollectOptions, ExchangeOptions, ExchangeResult, SynchronousPolicy, WaitPolicy }
 

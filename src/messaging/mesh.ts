@@ -1,7 +1,7 @@
 /**
  * `Mesh`: the network as one member sees it. A protocol talks to a mesh, a learner and aggregation rules, and to
  * nothing else. So the same protocol code runs in a daemon (`peer/libp2p-mesh.ts`) and in the simulator
- * (`research/simulator/sim-mesh.ts`).
+ * (`lab/simulator/sim-mesh.ts`).
  *
  * Both implementations give the following guarantees, which `test/harness/mesh-contract.ts` tests.
  *

@@ -19,7 +19,7 @@ export type Standing = 'counts' | 'on-probation' | 'left-out'
 
 export interface StandingTerms {
   readonly window: Step
-  /** Whether the members wait by a timetable (src/waiting). */
+  /** Whether the members wait by a timetable (src/messaging/waiting). */
   readonly isTimed: boolean
 }
 

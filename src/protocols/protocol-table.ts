@@ -1,27 +1,23 @@
-/** The table of protocols. src/research/protocols/README.md says how to add one. */
+/** The table of protocols. src/protocols/papers/README.md says how to add one. */
 import { agreementError } from '../agreement/errors.ts'
-import { localStepsRow } from '../local-steps/local-steps-row.ts'
-import { aggregathorRow } from '../research/protocols/aggregathor/aggregathor-row.ts'
-import { allreduceRow } from '../research/protocols/averaging/allreduce.ts'
-import { gossipAverageRow } from '../research/protocols/averaging/gossip-average.ts'
-import { localSgdRow } from '../research/protocols/averaging/local-sgd.ts'
-import { psAverageRow } from '../research/protocols/averaging/ps-average.ts'
-import { btardRow } from '../research/protocols/btard/btard-row.ts'
-import { byzsgdRow, guanyuRow } from '../research/protocols/byzsgd/byzsgd-row.ts'
-import {
-  clippedGossipRow,
-  csPlusRow,
-  gtsRow,
-} from '../research/protocols/clipped-gossip/clipped-gossip-rows.ts'
-import { dracoRow } from '../research/protocols/draco/draco-row.ts'
-import { kardamRow } from '../research/protocols/kardam/kardam-row.ts'
-import { liubeiRow } from '../research/protocols/liubei/liubei-row.ts'
-import { monnaRow } from '../research/protocols/monna/monna-row.ts'
-import { rpelRow } from '../research/protocols/rpel/rpel-row.ts'
-import { twoServerRow } from '../research/protocols/two-server/two-server-row.ts'
 import { readParameters, splitName } from '../util/parameter.ts'
 import { refuseLostMemory, refuseServerOptimiser } from './guard.ts'
 import { learnRow } from './learn-row.ts'
+import { localStepsRow } from './local-steps/local-steps-row.ts'
+import { aggregathorRow } from './papers/aggregathor/aggregathor-row.ts'
+import { allreduceRow } from './papers/averaging/allreduce.ts'
+import { gossipAverageRow } from './papers/averaging/gossip-average.ts'
+import { localSgdRow } from './papers/averaging/local-sgd.ts'
+import { psAverageRow } from './papers/averaging/ps-average.ts'
+import { btardRow } from './papers/btard/btard-row.ts'
+import { byzsgdRow, guanyuRow } from './papers/byzsgd/byzsgd-row.ts'
+import { clippedGossipRow, csPlusRow, gtsRow } from './papers/clipped-gossip/clipped-gossip-rows.ts'
+import { dracoRow } from './papers/draco/draco-row.ts'
+import { kardamRow } from './papers/kardam/kardam-row.ts'
+import { liubeiRow } from './papers/liubei/liubei-row.ts'
+import { monnaRow } from './papers/monna/monna-row.ts'
+import { rpelRow } from './papers/rpel/rpel-row.ts'
+import { twoServerRow } from './papers/two-server/two-server-row.ts'
 import type { Protocol, ProtocolRow } from './protocol.ts'
 
 export const protocolTable: Readonly<Record<string, ProtocolRow>> = {

@@ -13,17 +13,17 @@ import type { AgreementRule } from '../agreement/rule.ts'
 import type { ServerOptimiserState, StepReport } from '../agreement/step-report.ts'
 import type { TensorRange } from '../gar/leeway.ts'
 import type { RuleState, RuleTensor } from '../gar/rule-state.ts'
-import type { OptimisedRounds } from '../local-steps/optimiser/schedule.ts'
-import type { ReturnService } from '../local-steps/returning/return-service.ts'
-import type { ResumedRound, RoundSaver } from '../local-steps/saved/interfaces.ts'
 import type { Decoder } from '../messaging/codec.ts'
 import type { DescribeTag, Member, Mesh, PeerId, Step, Tag } from '../messaging/mesh.ts'
 import type { UpdateControl } from '../messaging/update-control.ts'
+import type { WaitSettings, WaitTimes } from '../messaging/waiting/wait-times.ts'
 import type { Layout } from '../model/flatten.ts'
 import type { Learner } from '../model/learner.ts'
 import type { ParameterInputs, ParameterSet, ParameterValues } from '../util/parameter.ts'
 import type { StoredBytes, Vector } from '../util/stored-data.ts'
-import type { WaitSettings, WaitTimes } from '../waiting/wait-times.ts'
+import type { OptimisedRounds } from './local-steps/optimiser/schedule.ts'
+import type { ReturnService } from './local-steps/returning/return-service.ts'
+import type { ResumedRound, RoundSaver } from './local-steps/returning/saved-interfaces.ts'
 import type { ServerOptimiser } from './parse-optimiser.ts'
 
 /** The settings of a swarm that determine a protocol's guarantee, messages and costs. */
@@ -329,7 +329,7 @@ export interface ProtocolRow<P extends ParameterSet = ParameterSet> {
   readonly about: string
   /** The protocol's parameters, in the order in which `Protocol.text` lists them. */
   readonly parameters: P
-  /** The folder in src/research/protocols whose README describes the protocol. Variants share a page. @default the protocol's name */
+  /** The folder in src/protocols/papers whose README describes the protocol. Variants share a page. @default the protocol's name */
   readonly page?: string
   /** Values that replace the parameters' normal defaults if the founder trains with its own script (`--trainer`). */
   readonly trainerDefaults?: ParameterInputs<P>

@@ -9,7 +9,7 @@ import { type Combine, combineOnThisThread } from '../agreement/rule.ts'
 import type { Patience } from '../messaging/deadlines/patience.ts'
 import { type Synchrony, synchronousWait } from '../messaging/exchange.ts'
 import type { Step } from '../messaging/mesh.ts'
-import type { RoundWaiting } from '../waiting/interfaces.ts'
+import type { RoundWaiting } from '../messaging/waiting/interfaces.ts'
 import type { Protocol, ProtocolPlan, RunOptions } from './protocol.ts'
 import { canReturn } from './recovery-method.ts'
 

@@ -7,11 +7,11 @@ import { minVectors } from '../agreement/guard.ts'
 import { type LearnOptions, learn } from '../agreement/learn.ts'
 import { type OnProgress, type StepReport, waitingCallback } from '../agreement/step-report.ts'
 import type { Clock, Mesh } from '../messaging/mesh.ts'
+import type { RoundWaiting } from '../messaging/waiting/interfaces.ts'
+import { TimedExchanges } from '../messaging/waiting/timed-exchanges.ts'
+import { exchangeTimes } from '../messaging/waiting/wait-times.ts'
+import { WorkTimer } from '../messaging/waiting/work-timer.ts'
 import type { Learner } from '../model/learner.ts'
-import type { RoundWaiting } from '../waiting/interfaces.ts'
-import { TimedExchanges } from '../waiting/timed-exchanges.ts'
-import { exchangeTimes } from '../waiting/wait-times.ts'
-import { WorkTimer } from '../waiting/work-timer.ts'
 
 export async function* timedLearn(
   mesh: Mesh,

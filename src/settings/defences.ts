@@ -95,7 +95,7 @@ export function hasRoundLimit(settings: DefenceSettings): boolean {
   return canLimitRounds(settings) && settings.synchrony.roundLimitMs !== undefined
 }
 
-/** Whether rounds wait by the rules of waiting/round-wait.ts, under which members can vote on the limit. */
+/** Whether rounds wait by the rules of messaging/waiting/round-wait.ts, under which members can vote on the limit. */
 export function hasTimetable(settings: DefenceSettings): boolean {
   return hasCommitments(settings) || hasRoundLimit(settings) || hasLearnTimetable(settings)
 }

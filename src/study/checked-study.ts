@@ -1,7 +1,7 @@
 /** Lets `medoid check` and `medoid doctor` take a study file in place of a swarm file. */
 import { readFile } from 'node:fs/promises'
 import { stringify } from 'yaml'
-import { parseSettingsYaml } from '../swarm-file/swarm-file.ts'
+import { parseSettingsYaml } from '../settings/swarm-file/swarm-file.ts'
 import { valueAt } from '../util/settings-table.ts'
 import { readStudyDraft, withNewSites } from './rehearsed-study.ts'
 import { readStudyFile, type Study } from './study-file.ts'

@@ -1,10 +1,10 @@
 /** Finds the mistakes in a study file that would otherwise show only at a later run, when the file can no longer change. */
 
 import { requireGuarantee } from '../daemon/start/check-settings.ts'
-import { swarmError } from '../swarm-file/errors.ts'
-import { idleSettingWarnings } from '../swarm-file/idle-settings.ts'
-import { checkPrivateSettings } from '../swarm-file/private-swarm.ts'
-import { parseSettingsYaml } from '../swarm-file/swarm-file.ts'
+import { swarmError } from '../settings/swarm-file/errors.ts'
+import { idleSettingWarnings } from '../settings/swarm-file/idle-settings.ts'
+import { checkPrivateSettings } from '../settings/swarm-file/private-swarm.ts'
+import { parseSettingsYaml } from '../settings/swarm-file/swarm-file.ts'
 import { CodedError, isCodedError } from '../util/coded-error.ts'
 import { valueAt } from '../util/settings-table.ts'
 import { hasExpired } from './acceptance.ts'

@@ -1,7 +1,7 @@
 /** Writes the commented study file of `medoid init --study`. */
 import { stringify } from 'yaml'
-import { formatShortSwarmFile } from '../swarm-file/short-swarm-file.ts'
-import type { SwarmSettings } from '../swarm-file/swarm-schema.ts'
+import { formatShortSwarmFile } from '../settings/swarm-file/short-swarm-file.ts'
+import type { SwarmSettings } from '../settings/swarm-file/swarm-schema.ts'
 import { rowsOf } from '../util/settings-table.ts'
 import { type StudyTerms, termsSchema } from './terms.ts'
 

@@ -1,10 +1,10 @@
 /** A site's history: one record for each run of the study, whether or not the run took place at this site. */
 import { readdir } from 'node:fs/promises'
 import * as z from 'zod'
+import { isPresent } from '../daemon/state/damage/unreadable-file.ts'
 import type { PeerId } from '../messaging/mesh.ts'
 import { digestSchema, peerIdSchema } from '../peer/membership/swarm-document.ts'
 import { configValueSchema } from '../settings/config.ts'
-import { isPresent } from '../state/damage/unreadable-file.ts'
 import { isLocked } from '../util/file-lock.ts'
 import { studyError } from './errors.ts'
 import { withStoredChanges } from './membership/vote-files.ts'

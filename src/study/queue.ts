@@ -2,10 +2,10 @@
 
 import { rm } from 'node:fs/promises'
 import { requireGuarantee } from '../daemon/start/check-settings.ts'
+import { writingDirectory } from '../daemon/state/state-directory.ts'
 import type { PeerId } from '../messaging/mesh.ts'
 import type { ConfigValue } from '../settings/config.ts'
-import { writingDirectory } from '../state/state-directory.ts'
-import { checkPrivateSettings } from '../swarm-file/private-swarm.ts'
+import { checkPrivateSettings } from '../settings/swarm-file/private-swarm.ts'
 import { printable } from '../util/coded-error.ts'
 import { valueAt } from '../util/settings-table.ts'
 import { makeDirectory, writeFileAtomic } from '../util/write-file.ts'

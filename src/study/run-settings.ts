@@ -1,8 +1,8 @@
 /** Derives the settings of a run from the study file. Every site does this itself, from its own copy of the file. */
 
 import type { ConfigValue } from '../settings/config.ts'
-import { type ResolvedSwarm, resolveUncheckedSwarm } from '../swarm-file/resolve-swarm.ts'
-import type { SwarmSettings } from '../swarm-file/swarm-schema.ts'
+import { type ResolvedSwarm, resolveUncheckedSwarm } from '../settings/swarm-file/resolve-swarm.ts'
+import type { SwarmSettings } from '../settings/swarm-file/swarm-schema.ts'
 import type { CodedError } from '../util/coded-error.ts'
 import { valueAt, withSettings } from '../util/settings-table.ts'
 import { studyError } from './errors.ts'

@@ -1,9 +1,9 @@
 /** What a run of a study reaches through the links of its code, or as its data set, is the same for all runs. */
 import { delimiter } from 'node:path'
-import { findChanges } from '../project/find-changes.ts'
-import { type PackageTools, variablesInCopy } from '../project/package-tools.ts'
-import { isWithin, realPathOf } from '../project/paths.ts'
-import { changeWarnings } from '../project/warnings.ts'
+import { findChanges } from '../daemon/project/find-changes.ts'
+import { type PackageTools, variablesInCopy } from '../daemon/project/package-tools.ts'
+import { isWithin, realPathOf } from '../daemon/project/paths.ts'
+import { changeWarnings } from '../daemon/project/warnings.ts'
 import { sharedOriginals } from './frozen-code.ts'
 
 export interface SharedPlaces {

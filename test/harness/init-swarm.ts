@@ -1,8 +1,9 @@
 /** The swarm that users get, for tests that call `runDaemon`. It follows every change of the defaults. */
-import { newSwarm } from '../../src/commands/swarm/new-swarm.ts'
+
 import { withTrainerDefaults } from '../../src/protocols/protocol-table.ts'
-import type { ResolvedSwarm } from '../../src/swarm-file/resolve-swarm.ts'
-import type { SwarmInput } from '../../src/swarm-file/swarm-schema.ts'
+import { newSwarm } from '../../src/settings/init/new-swarm.ts'
+import type { ResolvedSwarm } from '../../src/settings/swarm-file/resolve-swarm.ts'
+import type { SwarmInput } from '../../src/settings/swarm-file/swarm-schema.ts'
 
 /** Returns what `medoid init` writes with a `--set` for each value of `changes`. Later ones win. */
 export const initSwarm = (...changes: readonly SwarmInput[]): ResolvedSwarm =>

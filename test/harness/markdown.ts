@@ -36,12 +36,12 @@ export function pageOf(path: string): Page {
 
 const productPages: Readonly<Record<string, string>> = {
   learn: 'src/agreement/README.md',
-  'local-steps': 'src/local-steps/README.md',
+  'local-steps': 'src/protocols/local-steps/README.md',
 }
 
 /** Returns the path of a protocol's page. @param name the `page` of its row, or else the protocol's name */
 export const protocolPagePath = (name: string): string =>
-  productPages[name] ?? `src/research/protocols/${name}/README.md`
+  productPages[name] ?? `src/protocols/papers/${name}/README.md`
 
 /** The cells of every table row, heads and rules left out. A cell may hold an escaped bar. */
 export function tableRows({ text }: { readonly text: string }): string[][] {

@@ -2,7 +2,7 @@
 import { readdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import type { DaemonReport } from '../../src/status/status.ts'
+import type { DaemonReport } from '../../src/results/status/status.ts'
 import { killAll, Medoid, onLoopback, setFlags } from './medoid-process.ts'
 
 export interface SwarmPlan {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { tmpdir } from 'node:os'
 import type { TestContext } from 'node:test'
-import { ScratchFiles } from '../../src/state/scratch-files.ts'
+import { ScratchFiles } from '../../src/daemon/state/scratch-files.ts'
 
 /** Scratch files that are freed when the test ends. */
 export function scratchFor(t: TestContext): ScratchFiles {

@@ -1,7 +1,7 @@
 /** The file of `medoid init --script`, for tests that need no key. */
-import { statedSettings } from '../../src/commands/swarm/init.ts'
-import { newSwarm, withFlagDefaults } from '../../src/commands/swarm/new-swarm.ts'
-import { formatShortSwarmFile, shortSettings } from '../../src/swarm-file/short-swarm-file.ts'
+import { statedSettings } from '../../src/cli/swarm/init.ts'
+import { newSwarm, withFlagDefaults } from '../../src/settings/init/new-swarm.ts'
+import { formatShortSwarmFile, shortSettings } from '../../src/settings/swarm-file/short-swarm-file.ts'
 
 /** @param set the values of `--set` */
 export function scriptFile(...set: readonly string[]): string {

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { mock, test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import { asksForAnotherRun, type SwarmOrigin } from '../../src/daemon/membership/find-swarm.ts'
+import { readMembership } from '../../src/daemon/state/state-directory.ts'
 import { swarmIdOf } from '../../src/peer/membership/swarm-document.ts'
-import { readMembership } from '../../src/state/state-directory.ts'
-import { resolveSwarm } from '../../src/swarm-file/resolve-swarm.ts'
-import type { SwarmInput } from '../../src/swarm-file/swarm-schema.ts'
+import { resolveSwarm } from '../../src/settings/swarm-file/resolve-swarm.ts'
+import type { SwarmInput } from '../../src/settings/swarm-file/swarm-schema.ts'
 import { founding, simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 
 const timed = { n: 4, f: 1, synchrony: { roundLimitMs: 60_000 } }

@@ -1,7 +1,7 @@
 /** A staged attack must go on after an interruption. Otherwise the rule looks more robust than it is. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { SwarmInput } from '../../src/swarm-file/swarm-schema.ts'
+import type { SwarmInput } from '../../src/settings/swarm-file/swarm-schema.ts'
 import { countingLearner, encodings } from '../virtual/counting-learner.ts'
 import type { Machine } from '../virtual/machine.ts'
 import { simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'

@@ -1,7 +1,7 @@
 /** A connected member whose updates are missing uses up f, like one that is switched off. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { openEnvelope } from '../../src/record/envelope.ts'
+import { openEnvelope } from '../../src/results/record/envelope.ts'
 import { checkAttendance } from '../scenarios/consortium/attendance.ts'
 import { playOnDaemons } from '../scenarios/consortium/on-daemons.ts'
 import { listMachines, recordOf, startFirst } from '../virtual/listed-swarm.ts'

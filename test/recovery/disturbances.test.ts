@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
-import { updateWindow } from '../../src/local-steps/updates/positions.ts'
+import { updateWindow } from '../../src/protocols/local-steps/updates/positions.ts'
 import { systemError } from '../virtual/process.ts'
 import { simulateDaemons } from '../virtual/swarm.ts'
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
-import type { SwarmInput } from '../../src/swarm-file/swarm-schema.ts'
+import type { SwarmInput } from '../../src/settings/swarm-file/swarm-schema.ts'
 import type { Machine } from '../virtual/machine.ts'
 import { returningSwarms, type SwarmName, swarmNames } from '../virtual/schedule.ts'
 import { simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
-import { readMembership } from '../../src/state/state-directory.ts'
+import { readMembership } from '../../src/daemon/state/state-directory.ts'
 import { founding, simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 
 /** Adds a founder that does not run yet, and starts its joiners. */

@@ -1,8 +1,8 @@
 /** Processes that are halted, as in a laptop whose lid is closed. Their sockets stay open. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { updateWindow } from '../../src/local-steps/updates/positions.ts'
-import type { DaemonStatus } from '../../src/status/status.ts'
+import { updateWindow } from '../../src/protocols/local-steps/updates/positions.ts'
+import type { DaemonStatus } from '../../src/results/status/status.ts'
 import type { Machine } from '../virtual/machine.ts'
 import { simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 

@@ -1,7 +1,7 @@
 /** A swarm that stays within its f must not alarm its operators. One that leaves it must. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { formatStatus } from '../../src/commands/swarm/status.ts'
+import { formatStatus } from '../../src/cli/swarm/status.ts'
 import type { Machine } from '../virtual/machine.ts'
 import { simulateDaemons } from '../virtual/swarm.ts'
 

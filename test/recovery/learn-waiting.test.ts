@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
-import { formatStatus } from '../../src/commands/swarm/status.ts'
+import { formatStatus } from '../../src/cli/swarm/status.ts'
+import { writeReservation } from '../../src/daemon/state/state-directory.ts'
 import { wrapLearner } from '../../src/model/learner.ts'
-import { writeReservation } from '../../src/state/state-directory.ts'
-import type { SwarmInput } from '../../src/swarm-file/swarm-schema.ts'
+import type { SwarmInput } from '../../src/settings/swarm-file/swarm-schema.ts'
 import type { Machine } from '../virtual/machine.ts'
 import { founding, simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 

@@ -2,7 +2,7 @@
 import { setTimeout } from 'node:timers/promises'
 import { runDaemon } from '../../src/daemon/daemon.ts'
 import { wrapLearner } from '../../src/model/learner.ts'
-import type { SwarmInput } from '../../src/swarm-file/swarm-schema.ts'
+import type { SwarmInput } from '../../src/settings/swarm-file/swarm-schema.ts'
 import { createLog } from '../../src/util/log.ts'
 import { initSwarm } from '../harness/init-swarm.ts'
 import { classifier } from './classifier.ts'

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
-import { pool, sitesIn } from '../../src/dashboard/site-results.ts'
 import { wrapLearner } from '../../src/model/learner.ts'
+import { pool, sitesIn } from '../../src/results/dashboard/site-results.ts'
 import { founding, simulateDaemons } from '../virtual/swarm.ts'
 
 test('all pool the same results, although one publishes none and two meet only after the last step', () =>

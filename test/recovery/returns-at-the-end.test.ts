@@ -1,7 +1,7 @@
 /** A member restarts just as the others end a run of short rounds, after which they wait for nobody that is disconnected. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { newSwarm, withFlagDefaults } from '../../src/commands/swarm/new-swarm.ts'
+import { newSwarm, withFlagDefaults } from '../../src/settings/init/new-swarm.ts'
 import { restartInTime } from '../virtual/ending.ts'
 import type { Machine } from '../virtual/machine.ts'
 import { returningSwarms } from '../virtual/schedule.ts'

@@ -1,11 +1,11 @@
 /** What a restart of more than f members costs without saved rounds, and which models and round numbers users see afterwards. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { conclusionLines } from '../../src/commands/shared/peer-lines.ts'
+import { conclusionLines } from '../../src/cli/shared/peer-lines.ts'
 import { maxExactParameters } from '../../src/gar/kernels/quantisation.ts'
 import { wrapLearner } from '../../src/model/learner.ts'
 import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
-import type { SwarmInput } from '../../src/swarm-file/swarm-schema.ts'
+import type { SwarmInput } from '../../src/settings/swarm-file/swarm-schema.ts'
 import { simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 
 const steps = 8

@@ -1,8 +1,8 @@
 /** The model from which members resume without saved rounds, counted in rounds, and what they say about rounds that it lacks. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { conclusionLines } from '../../src/commands/shared/peer-lines.ts'
-import type { SwarmInput } from '../../src/swarm-file/swarm-schema.ts'
+import { conclusionLines } from '../../src/cli/shared/peer-lines.ts'
+import type { SwarmInput } from '../../src/settings/swarm-file/swarm-schema.ts'
 import { plainRounds, roundLengthIn } from '../scenarios/lost-training/round-length.ts'
 import { countersOf, countingLearner, encodings, speeds } from '../virtual/counting-learner.ts'
 import { watchForLostTraining } from '../virtual/lost-training.ts'

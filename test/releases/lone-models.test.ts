@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { copyFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { evaluated, newFolder, predictions } from '../unit/commands/trained-models.ts'
+import { evaluated, newFolder, predictions } from '../unit/cli/trained-models.ts'
 import { folderOf, newestRelease, restoreDirectory, storedSince, versionOf } from './releases.ts'
 
 for (const release of storedSince('c2db4067'))

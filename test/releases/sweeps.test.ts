@@ -3,9 +3,9 @@ import assert from 'node:assert/strict'
 import { appendFile, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { simulateFile } from '../../src/commands/research/simulate.ts'
-import { Screen } from '../../src/commands/shared/terminal.ts'
+import { simulateFile } from '../../src/lab/sweeps/simulate.ts'
 import { makeTemporaryDirectory } from '../../src/util/temporary-directory.ts'
+import { Screen } from '../../src/util/terminal/terminal.ts'
 import { newestRelease, releases, restoreFiles, versionOf } from './releases.ts'
 
 async function continueSweep(release: string, folder: string, signal: AbortSignal, added = '') {

@@ -8,13 +8,13 @@ import { headingOf } from '../../scripts/reference/commands.ts'
 import { renewedPages } from '../../scripts/settings.ts'
 import { readUsage } from '../../scripts/usage.ts'
 import { parseAttack, splitAttacks } from '../../src/attack/parse-attack.ts'
-import { exitCodeOf, exitCodes } from '../../src/commands/shared/exit-codes.ts'
 import { parseRule } from '../../src/gar/pipeline.ts'
 import { faultKinds } from '../../src/messaging/fault.ts'
 import { refusalVerdicts } from '../../src/peer/errors.ts'
-import { settingRows } from '../../src/swarm-file/swarm-schema.ts'
+import { settingRows } from '../../src/settings/swarm-file/swarm-schema.ts'
 import { CodedError } from '../../src/util/coded-error.ts'
 import { isModulePath } from '../../src/util/module-file.ts'
+import { exitCodeOf, exitCodes } from '../../src/util/terminal/exit-codes.ts'
 import {
   anchorsIn,
   inlineCode,

@@ -11,11 +11,11 @@ import { exampleOn as picturesOn } from '../../examples/own-data/pictures.ts'
 import { example as table } from '../../examples/own-data/table.ts'
 import { exampleOn as textOn } from '../../examples/own-data/text.ts'
 import { krumToy, medianToy, playToy } from '../../examples/toy-examples.ts'
-import { readScenarioFile } from '../../src/commands/research/scenario-file.ts'
-import { newSwarm } from '../../src/commands/swarm/new-swarm.ts'
 import { makeFirstModel } from '../../src/daemon/learner/first-model.ts'
+import { planOfArm, resolveArm } from '../../src/lab/scenarios/resolve-arm.ts'
+import { readScenarioFile } from '../../src/lab/sweeps/scenario-file.ts'
 import { protocolTable } from '../../src/protocols/protocol-table.ts'
-import { planOfArm, resolveArm } from '../../src/research/scenarios/resolve-arm.ts'
+import { newSwarm } from '../../src/settings/init/new-swarm.ts'
 
 const example = fileURLToPath(new URL('../../examples/simulated-attackers.ts', import.meta.url))
 

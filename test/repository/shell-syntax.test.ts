@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { nextAfterDemo } from '../../src/commands/rehearsal/next-commands.ts'
+import { nextAfterDemo } from '../../src/lab/rehearsal/next-commands.ts'
 import { quoteWord } from '../../src/util/shell-command.ts'
 import { inlineCode, pages, root } from '../harness/markdown.ts'
 

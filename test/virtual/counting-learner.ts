@@ -3,7 +3,7 @@
 import { maxExactParameters } from '../../src/gar/kernels/quantisation.ts'
 import type { Learner } from '../../src/model/learner.ts'
 
-/** A dimension for each encoding of updates (src/local-steps/README.md). */
+/** A dimension for each encoding of updates (src/protocols/local-steps/README.md). */
 export const encodings = { exact: 24, quantised: 10_240, compressed: 2 ** 17 } as const
 export type Encoding = keyof typeof encodings
 

@@ -1,7 +1,7 @@
 /** A short run with failures in its last steps, and in the exchange of the final models. */
 import { setTimeout } from 'node:timers/promises'
 import { defaultDialSettings } from '../../src/peer/host/connections.ts'
-import type { SwarmInput } from '../../src/swarm-file/swarm-schema.ts'
+import type { SwarmInput } from '../../src/settings/swarm-file/swarm-schema.ts'
 import type { Machine } from './machine.ts'
 import { deadlineMs, founding, type VirtualSwarm } from './swarm.ts'
 

@@ -3,7 +3,7 @@
  * once nobody has signed or logged anything for some seconds, timers with their periods fire only every 90 s. At the
  * next activity, they return to their periods. No timer fires early, and all other timers stay exact.
  */
-import type { ScheduledEvent, VirtualClock } from '../../src/research/simulator/virtual-clock.ts'
+import type { ScheduledEvent, VirtualClock } from '../../src/lab/simulator/virtual-clock.ts'
 
 /** Those of heartbeats and notes, the poll for final models, pings, and the storing of addresses. */
 const periodsMs = [1_000, 2_000, 3_000, 5_000]

@@ -1,8 +1,8 @@
 /** A virtual swarm of listed members, which may start without some of them. */
 import { setTimeout } from 'node:timers/promises'
-import { checkRecord } from '../../src/commands/verify/check-record.ts'
 import type { SwarmOrigin } from '../../src/daemon/membership/find-swarm.ts'
-import type { SwarmInput } from '../../src/swarm-file/swarm-schema.ts'
+import { checkRecord } from '../../src/results/record/check-record.ts'
+import type { SwarmInput } from '../../src/settings/swarm-file/swarm-schema.ts'
 import type { Machine } from './machine.ts'
 import { founding, type VirtualSwarm } from './swarm.ts'
 

@@ -1,5 +1,5 @@
 /** Hosts of test/unit/peer/loopback.ts in virtual time, for tests whose outcome depends on a timer. */
-import { VirtualClock } from '../../src/research/simulator/virtual-clock.ts'
+import { VirtualClock } from '../../src/lab/simulator/virtual-clock.ts'
 import { seededRandom } from '../../src/util/prng.ts'
 import { VirtualNetwork } from './network.ts'
 import { VirtualProcess } from './process.ts'

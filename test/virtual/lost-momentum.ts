@@ -2,7 +2,7 @@
  * The invariant of the server optimiser's state: it stays with its model, through checkpoints, state transfers and changes
  * of the roster. One lost state costs less than a round, so lost-training.ts would not notice it.
  */
-import { nesterovPass } from '../../src/local-steps/optimiser/optimiser-passes.ts'
+import { nesterovPass } from '../../src/protocols/local-steps/optimiser/optimiser-passes.ts'
 import { sha256, toHex } from '../../src/util/digest.ts'
 import { type BytesOrFile, loadVector, storedVector } from '../../src/util/stored-data.ts'
 import { bytesOf } from '../../src/util/typed-array.ts'

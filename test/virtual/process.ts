@@ -1,6 +1,6 @@
 /** A process in virtual time. Everything that can wake it is an event: a timer, a packet, or the end of a disk operation. */
 import { AsyncLocalStorage } from 'node:async_hooks'
-import type { ScheduledEvent, VirtualClock } from '../../src/research/simulator/virtual-clock.ts'
+import type { ScheduledEvent, VirtualClock } from '../../src/lab/simulator/virtual-clock.ts'
 import type { Random } from '../../src/util/prng.ts'
 import type { IdleTime } from './idle-time.ts'
 

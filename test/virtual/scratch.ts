@@ -1,6 +1,6 @@
 /** Lets virtual daemons stream: their scratch files lie in memory, and passes run on the main thread. */
 import { setTimeout } from 'node:timers/promises'
-import { ScratchFiles } from '../../src/state/scratch-files.ts'
+import { ScratchFiles } from '../../src/daemon/state/scratch-files.ts'
 import { finishPass } from '../../src/util/block-pass.ts'
 import type { ReservedFile, ScratchFile, ScratchSpace } from '../../src/util/stored-data.ts'
 

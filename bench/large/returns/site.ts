@@ -1,7 +1,7 @@
 /** One member of the benchmark: its host, its daemon across restarts, and what that has used. */
 import { appendFileSync, readFileSync } from 'node:fs'
 import { askStatus } from '../../../src/daemon/status/control-socket.ts'
-import type { DaemonStatus } from '../../../src/status/status.ts'
+import type { DaemonStatus } from '../../../src/results/status/status.ts'
 import { killAll, Medoid, type ProcessOptions } from '../../../test/harness/medoid-process.ts'
 import type { Host } from '../../../test/scenarios/hosts/namespaces.ts'
 import { peakMemory, usedDisk } from './usage.ts'

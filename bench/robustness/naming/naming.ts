@@ -10,7 +10,7 @@
  * and `label-flip` to go unnamed too.
  */
 import { parseArgs } from 'node:util'
-import type { SwarmSettings } from '../../../src/swarm-file/swarm-schema.ts'
+import type { SwarmSettings } from '../../../src/settings/swarm-file/swarm-schema.ts'
 import { measure } from '../campaign.ts'
 import { type Finished, Journal } from '../journal.ts'
 import { parseMethod } from '../methods.ts'

@@ -1,7 +1,7 @@
 /** Passes recorded rounds to the daemon's own status tracker. Training never reads a finding, so this changes no run. */
 import type { ExchangeReport, StepReport } from '../../../src/agreement/step-report.ts'
 import { type RunFacts, StatusTracker } from '../../../src/daemon/status/status-tracker.ts'
-import { memberName } from '../../../src/research/simulator/world.ts'
+import { memberName } from '../../../src/lab/simulator/world.ts'
 import type { ObservedRound } from '../round-recorder.ts'
 
 export interface ReplayedSwarm {

@@ -5,7 +5,7 @@
  * Assumes: n >= 4f+1 members, at most f of them attackers. Messages between honest members arrive within a round.
  * Guarantees: all honest members end with the same payloads, and no honest sender's payload is missing. They finish at
  *   nearly the same time, at most 2f+4 rounds after the deadline for sending payloads.
- * Sources and timing: src/research/protocols/btard/README.md#agreed-broadcast.
+ * Sources and timing: src/protocols/papers/btard/README.md#agreed-broadcast.
  *
  * Steps. A member's *view* has one entry for each sender: the digest of the sender's payload, or "absent".
  *

@@ -1,9 +1,9 @@
 /** Stores how long a member has waited for absent members, and whom it has missed since. So a restart repeats no wait. */
 import * as z from 'zod'
-import { runAttendanceSchema } from '../../record/attendance.ts'
-import { jsonFile } from '../../state/stored-file.ts'
+import { runAttendanceSchema } from '../../results/record/attendance.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import type { Log } from '../../util/log.ts'
+import { jsonFile } from '../state/stored-file.ts'
 
 const storedSchema = z.object({
   run: z.string(),

@@ -12,7 +12,7 @@ import type { Host } from '../../peer/host/host.ts'
 import { maxStartNoteBytes } from '../../peer/limits/notes.ts'
 import { digestSchema } from '../../peer/membership/swarm-document.ts'
 import { type Sharing, shareWithMembers } from '../../peer/services/share-with-members.ts'
-import { absentMembersSchema } from '../../record/attendance.ts'
+import { absentMembersSchema } from '../../results/record/attendance.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
 

@@ -12,8 +12,8 @@
  */
 import type { Member, Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import { systemClock } from '../../peer/base/system.ts'
-import { confirmedAbsent } from '../../record/attendance.ts'
-import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
+import { confirmedAbsent } from '../../results/record/attendance.ts'
+import type { ResolvedSwarm } from '../../settings/swarm-file/resolve-swarm.ts'
 import { withChildSignal } from '../../util/signal.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 import type { AttendanceFile } from './attendance-file.ts'

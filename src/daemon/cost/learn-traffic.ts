@@ -1,7 +1,7 @@
 /** What a member of LEARN sends to one other member, if nobody attacks or is late. All sizes are in bytes. */
 import { gradientFormatOf, lastFormatOf, usualBytesOf } from '../../agreement/gradients/format.ts'
 import { roundsPerStep } from '../../agreement/profile.ts'
-import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
+import type { ResolvedSwarm } from '../../settings/swarm-file/resolve-swarm.ts'
 import { copyBytesOf } from './member-vectors.ts'
 
 /** Returns the size of a step's first gradient. Compression takes off more than framing and gossip add. */

@@ -3,7 +3,7 @@
 import { stateVectorCount } from '../../protocols/parse-optimiser.ts'
 import { modelTag } from '../../protocols/tags.ts'
 import { traitsOf } from '../../protocols/traits.ts'
-import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
+import type { ResolvedSwarm } from '../../settings/swarm-file/resolve-swarm.ts'
 
 /** The size of one float32 copy of the trainable parameters. */
 export const copyBytesOf = ({ plan }: ResolvedSwarm): number =>

@@ -4,7 +4,7 @@
  */
 
 import { isLargeModel } from '../../agreement/model-buffers.ts'
-import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
+import type { ResolvedSwarm } from '../../settings/swarm-file/resolve-swarm.ts'
 import { wasmMemoryBytes } from '../../util/machine/address-space.ts'
 import { memoryLimit } from '../../util/machine/memory-limit.ts'
 import { memberVectors } from './member-vectors.ts'

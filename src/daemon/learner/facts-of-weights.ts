@@ -4,8 +4,8 @@ import { decodeSampleFormat } from '../../data/decode-facts.ts'
 import { inQuotes, listSome } from '../../data/findings.ts'
 import type { DataSummary, SampleFormat } from '../../data/shared-facts.ts'
 import { readWeights } from '../../model/files/weight-files.ts'
-import { swarmError } from '../../swarm-file/errors.ts'
-import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
+import { swarmError } from '../../settings/swarm-file/errors.ts'
+import type { SwarmSettings } from '../../settings/swarm-file/swarm-schema.ts'
 
 export interface OwnFormat {
   /** The settings with the founder's columns and classes. */

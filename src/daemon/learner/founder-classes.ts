@@ -6,7 +6,7 @@ import { type DataSettings, predictsClass } from '../../data/data-settings.ts'
 import { inQuotes, listSome } from '../../data/findings.ts'
 import type { LocalData } from '../../data/local-data.ts'
 import { type DataSummary, emptySummary } from '../../data/shared-facts.ts'
-import { decodeSwarmDescription } from '../../swarm-file/swarm-file.ts'
+import { decodeSwarmDescription } from '../../settings/swarm-file/swarm-file.ts'
 import { valueAt } from '../../util/settings-table.ts'
 import { daemonError } from '../errors.ts'
 

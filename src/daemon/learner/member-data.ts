@@ -3,8 +3,8 @@ import type { DataSettings } from '../../data/data-settings.ts'
 import type { LocalData, LocalDataOptions } from '../../data/local-data.ts'
 import { openLocalData } from '../../data/open-data.ts'
 import { redacting } from '../../data/redact.ts'
-import { isolatesRecords } from '../../swarm-file/private-swarm.ts'
-import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
+import { isolatesRecords } from '../../settings/swarm-file/private-swarm.ts'
+import type { ResolvedSwarm } from '../../settings/swarm-file/resolve-swarm.ts'
 
 /** In a private swarm, records are isolated, and errors quote none. @throws DATA_* */
 export async function openMemberData(

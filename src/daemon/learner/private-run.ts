@@ -8,7 +8,7 @@ import { privacyError } from '../../privacy/errors.ts'
 import type { Ledger, LedgerSpending } from '../../privacy/ledger.ts'
 import { noiseWarning, type PlannedRun } from '../../privacy/spending.ts'
 import { WithheldRound } from '../../privacy/withheld-round.ts'
-import type { PrivacyStatus } from '../../status/status.ts'
+import type { PrivacyStatus } from '../../results/status/status.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 

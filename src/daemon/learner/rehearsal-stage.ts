@@ -9,7 +9,7 @@ import { type Attack, parseAttack } from '../../attack/parse-attack.ts'
 import type { HeardSenders } from '../../attack/split-log.ts'
 import { type StagedAttack, withChosenDeliveries } from '../../attack/staged-deliveries.ts'
 import type { Mesh, PeerId } from '../../messaging/mesh.ts'
-import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
+import type { ResolvedSwarm } from '../../settings/swarm-file/resolve-swarm.ts'
 
 /** The value of MEDOID_REHEARSAL_ATTACKS, as JSON: the text of each attacker's built-in attack, or null for a file. */
 export type RehearsedAttacks = Readonly<Record<PeerId, string | null>>

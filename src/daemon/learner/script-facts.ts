@@ -4,15 +4,15 @@ import { resolve } from 'node:path'
 import { modelError } from '../../model/errors.ts'
 import type { ScriptPhase, ScriptRunFacts } from '../../model/trainer/messages.ts'
 import { chosenIdentity } from '../../model/trainer/script-environment.ts'
-import { openScriptCopy, type ProjectScriptCopy, type ScriptCopyOptions } from '../../project/script-copy.ts'
 import { parseServerOptimiser } from '../../protocols/parse-optimiser.ts'
 import { parseProtocol, withTrainerDefaults } from '../../protocols/protocol-table.ts'
 import { traitsOf } from '../../protocols/traits.ts'
 import { replaceAutoOptimiser } from '../../settings/defences.ts'
-import type { StoredMembership } from '../../state/state-directory.ts'
-import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
+import type { SwarmSettings } from '../../settings/swarm-file/swarm-schema.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { sharesVariable } from '../membership/member-number.ts'
+import { openScriptCopy, type ProjectScriptCopy, type ScriptCopyOptions } from '../project/script-copy.ts'
+import type { StoredMembership } from '../state/state-directory.ts'
 
 export interface ScriptSwarm {
   readonly settings: SwarmSettings

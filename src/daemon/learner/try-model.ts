@@ -7,9 +7,9 @@ import type {
   LearnerSummary,
 } from '../../model/learner-options.ts'
 import { startLearner } from '../../model/thread/worker-learner.ts'
-import { firstModelPath } from '../../state/state-directory.ts'
-import { withoutNoise } from '../../swarm-file/private-swarm.ts'
-import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
+import { withoutNoise } from '../../settings/swarm-file/private-swarm.ts'
+import type { ResolvedSwarm } from '../../settings/swarm-file/resolve-swarm.ts'
+import { firstModelPath } from '../state/state-directory.ts'
 import { fitCategoryLists, publicFacts } from './data-facts.ts'
 import { makeFirstModel } from './first-model.ts'
 import { openMemberData } from './member-data.ts'

@@ -4,11 +4,11 @@
  */
 import { isDeepStrictEqual } from 'node:util'
 import type { PeerId } from '../../messaging/mesh.ts'
-import { stateError } from '../../state/errors.ts'
-import { readRoster } from '../../state/run-state.ts'
-import type { StoredMembership } from '../../state/state-directory.ts'
-import { resizeSwarm } from '../../swarm-file/resize-swarm.ts'
-import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
+import { resizeSwarm } from '../../settings/swarm-file/resize-swarm.ts'
+import type { SwarmSettings } from '../../settings/swarm-file/swarm-schema.ts'
+import { stateError } from '../state/errors.ts'
+import { readRoster } from '../state/run-state.ts'
+import type { StoredMembership } from '../state/state-directory.ts'
 import { readNames } from './member-names.ts'
 import { type NextRunChoice, peerNamed, serverRoles } from './next-run.ts'
 

@@ -17,20 +17,20 @@ import {
   verifyDocument,
 } from '../../peer/membership/swarm-document.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
-import { stateError } from '../../state/errors.ts'
-import { readMembership, type StoredMembership } from '../../state/state-directory.ts'
-import { swarmError } from '../../swarm-file/errors.ts'
-import { requireAdmitted } from '../../swarm-file/resize-swarm.ts'
-import { checkFounder, type ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
-import { withEditionOf, withoutUpgradeNotice } from '../../swarm-file/stored-description.ts'
+import { swarmError } from '../../settings/swarm-file/errors.ts'
+import { requireAdmitted } from '../../settings/swarm-file/resize-swarm.ts'
+import { checkFounder, type ResolvedSwarm } from '../../settings/swarm-file/resolve-swarm.ts'
+import { withEditionOf, withoutUpgradeNotice } from '../../settings/swarm-file/stored-description.ts'
 import {
   decodeSwarmDescription,
   formatSwarmDescription,
   parseSwarmDescription,
-} from '../../swarm-file/swarm-file.ts'
+} from '../../settings/swarm-file/swarm-file.ts'
 import { CodedError, isCodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
+import { stateError } from '../state/errors.ts'
+import { readMembership, type StoredMembership } from '../state/state-directory.ts'
 import { checkNextRun, type RequestedRun } from './check-next-run.ts'
 import { FounderWait } from './founder-wait.ts'
 import { followsMissedRun } from './missed-runs.ts'

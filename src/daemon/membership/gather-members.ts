@@ -3,7 +3,6 @@
  * admission.
  */
 
-import { isSummarised } from '../../dashboard/large-swarm.ts'
 import type { PeerId } from '../../messaging/mesh.ts'
 import type { Identity } from '../../peer/identity.ts'
 import { maxAddresses } from '../../peer/limits/network.ts'
@@ -13,19 +12,20 @@ import { AdmissionServer } from '../../peer/membership/admission-server.ts'
 import { joinAsListed } from '../../peer/membership/join-as-listed.ts'
 import { findLostRoster } from '../../peer/membership/lost-roster.ts'
 import type { RosterHistory } from '../../peer/membership/roster-history.ts'
-import { keepForeignResults } from '../../state/kept-results.ts'
-import { continueLocalTensors } from '../../state/local-tensors.ts'
+import { isSummarised } from '../../results/dashboard/large-swarm.ts'
+import { allowsAbsence } from '../../settings/swarm-file/absent-members.ts'
+import { canChangeRoster, historyOf, requireAdmitted } from '../../settings/swarm-file/resize-swarm.ts'
+import type { CodedError } from '../../util/coded-error.ts'
+import { logLineOf } from '../../util/log.ts'
+import { abortable, withChildSignal } from '../../util/signal.ts'
+import { keepForeignResults } from '../state/kept-results.ts'
+import { continueLocalTensors } from '../state/local-tensors.ts'
 import {
   type ChangeRequest,
   readChanges,
   type StoredMembership,
   writeMembership,
-} from '../../state/state-directory.ts'
-import { allowsAbsence } from '../../swarm-file/absent-members.ts'
-import { canChangeRoster, historyOf, requireAdmitted } from '../../swarm-file/resize-swarm.ts'
-import type { CodedError } from '../../util/coded-error.ts'
-import { logLineOf } from '../../util/log.ts'
-import { abortable, withChildSignal } from '../../util/signal.ts'
+} from '../state/state-directory.ts'
 import type { KnownSwarm } from './find-swarm.ts'
 import {
   type MemberNames,

@@ -10,8 +10,8 @@ import { maxAddresses } from '../../peer/limits/network.ts'
 import type { AddressBook } from '../../peer/membership/admission-frames.ts'
 import { peerIdSchema } from '../../peer/membership/swarm-document.ts'
 import { dialableAddresses } from '../../peer/network/addresses.ts'
-import type { StoredMembership } from '../../state/state-directory.ts'
-import { jsonFile } from '../../state/stored-file.ts'
+import type { StoredMembership } from '../state/state-directory.ts'
+import { jsonFile } from '../state/stored-file.ts'
 
 /** The least time between two writes, so that a member cannot force writes by changing its address. */
 const saveIntervalMs = 5_000

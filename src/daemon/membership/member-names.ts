@@ -14,11 +14,11 @@ import {
   signName,
 } from '../../peer/membership/names.ts'
 import { hasMember, type RosterHistory } from '../../peer/membership/roster-history.ts'
-import type { StoredMembership } from '../../state/state-directory.ts'
-import { jsonFile } from '../../state/stored-file.ts'
-import { swarmError } from '../../swarm-file/errors.ts'
-import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
+import { swarmError } from '../../settings/swarm-file/errors.ts'
+import type { SwarmSettings } from '../../settings/swarm-file/swarm-schema.ts'
 import type { Log, LogFields } from '../../util/log.ts'
+import type { StoredMembership } from '../state/state-directory.ts'
+import { jsonFile } from '../state/stored-file.ts'
 
 const fileIn = (data: string) => jsonFile(data, 'names.json', z.array(signedNameSchema), { indent: 2 })
 

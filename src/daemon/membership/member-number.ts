@@ -1,8 +1,8 @@
 import type { PeerId } from '../../messaging/mesh.ts'
-import type { StoredMembership } from '../../state/state-directory.ts'
-import { decodeSwarmDescription } from '../../swarm-file/swarm-file.ts'
-import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
+import { decodeSwarmDescription } from '../../settings/swarm-file/swarm-file.ts'
+import type { SwarmSettings } from '../../settings/swarm-file/swarm-schema.ts'
 import { valueAt } from '../../util/settings-table.ts'
+import type { StoredMembership } from '../state/state-directory.ts'
 
 /**
  * Returns the peers in the order of the numbers by which their training scripts know them. The founder is 1. The others

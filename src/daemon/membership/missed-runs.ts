@@ -3,10 +3,10 @@
  * never seen, so it cannot derive the id. It compares the settings instead, and gets the model like an added member.
  */
 import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
-import { readRunState } from '../../state/run-state.ts'
-import type { StoredMembership } from '../../state/state-directory.ts'
-import { parseSwarmDescription } from '../../swarm-file/swarm-file.ts'
-import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
+import { parseSwarmDescription } from '../../settings/swarm-file/swarm-file.ts'
+import type { SwarmSettings } from '../../settings/swarm-file/swarm-schema.ts'
+import { readRunState } from '../state/run-state.ts'
+import type { StoredMembership } from '../state/state-directory.ts'
 import { numberedMembers } from './member-number.ts'
 
 /** Whether `offered` continues a run of the same members that came after the stored one. */

@@ -21,14 +21,14 @@ import {
 } from '../../peer/membership/roster-history.ts'
 import { RosterSync } from '../../peer/membership/roster-sync.ts'
 import { RosterVotes } from '../../peer/membership/roster-votes.ts'
-import type { ChangeRequest, StoredChanges } from '../../state/state-directory.ts'
-import type { DaemonStatus } from '../../status/status.ts'
-import { canChangeRoster, resizeSwarm } from '../../swarm-file/resize-swarm.ts'
-import { assessSwarm, type ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
+import type { DaemonStatus } from '../../results/status/status.ts'
+import { canChangeRoster, resizeSwarm } from '../../settings/swarm-file/resize-swarm.ts'
+import { assessSwarm, type ResolvedSwarm } from '../../settings/swarm-file/resolve-swarm.ts'
 import { toHex } from '../../util/digest.ts'
 import type { Log } from '../../util/log.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { daemonError } from '../errors.ts'
+import type { ChangeRequest, StoredChanges } from '../state/state-directory.ts'
 import type { ChangeAnswer, RosterControl } from '../status/control-socket.ts'
 
 export interface RosterServiceOptions {

@@ -5,7 +5,7 @@
 import type { PeerId } from '../../messaging/mesh.ts'
 import { partitionOf } from '../../model/trainer/partition.ts'
 import { chosenIdentity } from '../../model/trainer/script-environment.ts'
-import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
+import type { SwarmSettings } from '../../settings/swarm-file/swarm-schema.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'

@@ -3,7 +3,7 @@ import { timeoutSignal } from '../../peer/base/own-time.ts'
 import type { Host } from '../../peer/host/host.ts'
 import { maxStrangers } from '../../peer/limits/connections.ts'
 import { fetchDocument } from '../../peer/membership/admission-client.ts'
-import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
+import type { SwarmSettings } from '../../settings/swarm-file/swarm-schema.ts'
 import { printable } from '../../util/coded-error.ts'
 import type { Log } from '../../util/log.ts'
 

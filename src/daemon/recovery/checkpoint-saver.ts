@@ -1,8 +1,9 @@
 /** The occasions on which recovery writes the checkpoint, apart from the start of a saved round. */
-import type { Resuming } from '../../local-steps/saved/open-resuming.ts'
-import { type TrySave, tolerateFullDisk } from '../../state/save-model.ts'
-import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
+
+import type { SwarmSettings } from '../../settings/swarm-file/swarm-schema.ts'
 import type { Log } from '../../util/log.ts'
+import type { Resuming } from '../saved-rounds/open-resuming.ts'
+import { type TrySave, tolerateFullDisk } from '../state/save-model.ts'
 import type { LatestModel } from './latest-model.ts'
 import type { StepLengths } from './step-lengths.ts'
 

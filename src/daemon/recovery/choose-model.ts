@@ -2,9 +2,7 @@
  * The one way into a run. After a start, a restart, an absence or a change of the roster, a member gets its round, its
  * model and the optimiser's state here. A first start is the case in which all members attest step 0.
  */
-import type { EntryRequest } from '../../local-steps/returning/entry-round.ts'
-import type { ResumedRound } from '../../local-steps/saved/interfaces.ts'
-import type { SavedStart } from '../../local-steps/saved/open-resuming.ts'
+
 import type { Step } from '../../messaging/mesh.ts'
 import {
   type Attestation,
@@ -15,6 +13,9 @@ import {
   newestFirst,
 } from '../../peer/services/claims.ts'
 import { otherTrainers, pollWitnesses, type Witnesses } from '../../peer/services/witnesses.ts'
+import type { ResumedRound } from '../../protocols/local-steps/returning/saved-interfaces.ts'
+import type { EntryRequest } from '../exact-returns/entry-round.ts'
+import type { SavedStart } from '../saved-rounds/open-resuming.ts'
 import { attestationOf } from './model-digest.ts'
 import type { StepModel } from './model-source.ts'
 import { keeping, type Resumption, type StateTransfer, type TransferRequest } from './state-transfer.ts'

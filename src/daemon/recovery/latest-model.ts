@@ -1,8 +1,8 @@
 /** The model after a member's last complete step, and its copy on disk, the checkpoint. */
 import type { Step } from '../../messaging/mesh.ts'
-import { writeCheckpoint } from '../../state/checkpoint.ts'
-import { keepForeignModel } from '../../state/foreign-files.ts'
 import { takingTurns } from '../../util/in-turn.ts'
+import { writeCheckpoint } from '../state/checkpoint.ts'
+import { keepForeignModel } from '../state/foreign-files.ts'
 import type { StepModel } from './model-source.ts'
 import type { FoundModel } from './own-model.ts'
 import type { OpenRecoveryOptions } from './recovery-inputs.ts'

@@ -6,16 +6,16 @@
  * others' (choose-model.ts), and trains.
  */
 
-import { type ExactReturns, openExactReturns } from '../../local-steps/returning/exact-returns.ts'
-import type { Resuming } from '../../local-steps/saved/open-resuming.ts'
 import type { Step } from '../../messaging/mesh.ts'
 import type { Attestation } from '../../peer/services/claims.ts'
 import type { Witnesses } from '../../peer/services/witnesses.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
 import { traitsOf } from '../../protocols/traits.ts'
-import { isEvaluationRun } from '../../swarm-file/evaluation-run.ts'
+import { isEvaluationRun } from '../../settings/swarm-file/evaluation-run.ts'
 import type { Lifetime } from '../../util/cleanup.ts'
 import type { StoredBytes } from '../../util/stored-data.ts'
+import { type ExactReturns, openExactReturns } from '../exact-returns/exact-returns.ts'
+import type { Resuming } from '../saved-rounds/open-resuming.ts'
 import { CheckpointSaver } from './checkpoint-saver.ts'
 import { createModelSource } from './create-model-source.ts'
 import { createRules } from './create-rules.ts'

@@ -1,9 +1,10 @@
 /** Decides whether a member saves its rounds, and whether it may go on in the round that it finds on disk. */
-import { openResuming, type Resuming } from '../../local-steps/saved/open-resuming.ts'
-import { removeSavedRound } from '../../local-steps/saved/round-file.ts'
+
 import type { Witnesses } from '../../peer/services/witnesses.ts'
 import type { Lifetime } from '../../util/cleanup.ts'
 import { savesRounds, stateBytes } from '../cost/predict-cost.ts'
+import { openResuming, type Resuming } from '../saved-rounds/open-resuming.ts'
+import { removeSavedRound } from '../saved-rounds/round-file.ts'
 import type { LatestModel } from './latest-model.ts'
 import type { OpenRecoveryOptions, RecoveringPeer } from './recovery-inputs.ts'
 import type { ReservedSteps } from './reserved-steps.ts'

@@ -2,9 +2,9 @@
 
 import type { Step } from '../../messaging/mesh.ts'
 import { traitsOf } from '../../protocols/traits.ts'
-import { readCheckpoint } from '../../state/checkpoint.ts'
 import { storeWithPauses } from '../../util/stored-data.ts'
 import { bytesOf } from '../../util/typed-array.ts'
+import { readCheckpoint } from '../state/checkpoint.ts'
 import type { StepModel } from './model-source.ts'
 import type { OpenRecoveryOptions } from './recovery-inputs.ts'
 

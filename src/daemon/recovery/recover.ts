@@ -6,14 +6,14 @@
  */
 
 import type { StepReport } from '../../agreement/step-report.ts'
-import type { Resuming } from '../../local-steps/saved/open-resuming.ts'
 import type { Mesh, Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
+import { findClosedMembers } from '../../messaging/waiting/timed-exchanges.ts'
 import { wrapMesh } from '../../messaging/wrap-mesh.ts'
 import type { Learner } from '../../model/learner.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
 import type { PostponedPayloads } from '../../peer/pull/postponed-payloads.ts'
 import { withChildSignal } from '../../util/signal.ts'
-import { findClosedMembers } from '../../waiting/timed-exchanges.ts'
+import type { Resuming } from '../saved-rounds/open-resuming.ts'
 import { AwaitedMembers } from './awaited-members.ts'
 import {
   chooseModel,

@@ -17,12 +17,13 @@
  * the block by writing the block's last step to disk. For example, a member that crashes in step 11 finds 16 on disk,
  * and publishes nothing before step 17.
  *
- * A member of local steps reserves single rounds. If it has also stored their messages, it skips nothing (local-steps/saved).
+ * A member of local steps reserves single rounds. If it has also stored their messages, it skips nothing (daemon/saved-rounds).
  * A member of LEARN reserves single steps while they are long.
  */
-import type { ResumableRound } from '../../local-steps/saved/interfaces.ts'
+
 import type { Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
 import { Quorums } from '../../messaging/quorums.ts'
+import type { ResumableRound } from '../../protocols/local-steps/returning/saved-interfaces.ts'
 
 /**
  * The default number of steps in a block. At the start of each block, a member saves the number of the block's last

@@ -10,11 +10,11 @@ import * as z from 'zod'
 import type { Mesh } from '../../messaging/mesh.ts'
 import { formatTag } from '../../messaging/tag.ts'
 import { wrapMesh } from '../../messaging/wrap-mesh.ts'
-import { stateError } from '../../state/errors.ts'
-import { parseJson, readIfExists } from '../../state/stored-file.ts'
 import { withChecksum } from '../../util/checksums/json-checksum.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { daemonError } from '../errors.ts'
+import { stateError } from '../state/errors.ts'
+import { parseJson, readIfExists } from '../state/stored-file.ts'
 
 /** The file of sent messages. It maps each tag to its payload in base64. */
 const sentSchema = z.record(z.string(), z.base64())

@@ -3,9 +3,9 @@ import { copyFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { attestedStep, attestingGroups, type Claim, usualLead } from '../../peer/services/claims.ts'
 import type { Witnesses } from '../../peer/services/witnesses.ts'
-import { checkpointPath } from '../../state/state-directory.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
+import { checkpointPath } from '../state/state-directory.ts'
 
 interface OwnFiles {
   readonly data: string

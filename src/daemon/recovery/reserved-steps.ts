@@ -1,11 +1,11 @@
 /** Keeps `floor.json`, which names the last step in which this member may have signed a message (write-then-sign.ts). */
 import type { Step } from '../../messaging/mesh.ts'
-import { stateError } from '../../state/errors.ts'
-import { mergeReservations, type Reservation, stepToResumeAfter } from '../../state/reservation.ts'
-import { readReservation, writeMembership, writeReservation } from '../../state/state-directory.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
+import { stateError } from '../state/errors.ts'
+import { mergeReservations, type Reservation, stepToResumeAfter } from '../state/reservation.ts'
+import { readReservation, writeMembership, writeReservation } from '../state/state-directory.ts'
 import type { OpenRecoveryOptions, RecoveringPeer } from './recovery-inputs.ts'
 
 export async function readReservedSteps(

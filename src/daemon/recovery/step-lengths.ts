@@ -1,7 +1,7 @@
 /** Decides whether the steps of a member that exchanges models are long enough for a write to disk in each. */
 
-import { shortestSavedMs } from '../../local-steps/saved/saving-cost.ts'
 import type { Clock, Milliseconds } from '../../messaging/mesh.ts'
+import { shortestSavedMs } from '../saved-rounds/saving-cost.ts'
 
 /** A block is reserved only after this many short steps in a row. One alone may just have lacked the slowest member. */
 const shortStepsForBlock = 3

@@ -7,8 +7,8 @@
 
 import type { Member, Mesh, Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
-import type { StatementExchange } from '../../record/exchange.ts'
-import { findVouchers, type Statement, weightsOf } from '../../record/statement.ts'
+import type { StatementExchange } from '../../results/record/exchange.ts'
+import { findVouchers, type Statement, weightsOf } from '../../results/record/statement.ts'
 import type { Log } from '../../util/log.ts'
 import { downloadAttested } from './download-attested.ts'
 import type { ModelRoomOptions } from './model-download.ts'

@@ -4,13 +4,14 @@
  * A peer that repeated a step would compute a different vector, and sign it under the same tag as before. The other
  * members would take the two signatures as proof of an attack. So the peer *reserves* each step: it writes the step's
  * number to disk before it publishes in the step. After a restart, the peer skips all reserved steps, unless
- * it has also stored their messages (local-steps/saved).
+ * it has also stored their messages (daemon/saved-rounds).
  *
  * An offer reserves its step too. So a protocol must never publish or offer under a step that f members can choose.
  */
-import type { MessageStore, NewMessage } from '../../local-steps/saved/interfaces.ts'
+
 import type { Mesh, Step, Tag } from '../../messaging/mesh.ts'
 import { wrapMesh } from '../../messaging/wrap-mesh.ts'
+import type { MessageStore, NewMessage } from '../../protocols/local-steps/returning/saved-interfaces.ts'
 import { copyBytes } from '../../util/typed-array.ts'
 import type { RecoveryRules } from './recovery-rules.ts'
 

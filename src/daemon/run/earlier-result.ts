@@ -1,9 +1,10 @@
 /** Keeps a restart from evaluating a round again, which would replace its result in curves, trackers and other members' pages. */
-import { roundFile } from '../../local-steps/saved/round-file.ts'
+
 import type { Step } from '../../messaging/mesh.ts'
-import { findLocalTensors } from '../../state/local-tensors.ts'
-import type { StoredRunState } from '../../state/run-state.ts'
-import { readReservation } from '../../state/state-directory.ts'
+import { roundFile } from '../saved-rounds/round-file.ts'
+import { findLocalTensors } from '../state/local-tensors.ts'
+import type { StoredRunState } from '../state/run-state.ts'
+import { readReservation } from '../state/state-directory.ts'
 
 /**
  * Whether the local tensors may no longer be those of `step`: an earlier process has recorded its result, or has trained

@@ -6,8 +6,8 @@ import {
   predecessorOf,
   type RunLink,
   type RunSummary,
-} from '../../record/lineage.ts'
-import { summariseRun } from '../../record/summarise-run.ts'
+} from '../../results/record/lineage.ts'
+import { summariseRun } from '../../results/record/summarise-run.ts'
 import { readSourceDirectory } from './source-run.ts'
 import { readStoredRecord } from './stored-record.ts'
 

@@ -1,6 +1,6 @@
 /** Tells from the members' statements whether all have ended with this member's model. */
 import type { Member, PeerId } from '../../messaging/mesh.ts'
-import { type Statement, weightsOf } from '../../record/statement.ts'
+import { type Statement, weightsOf } from '../../results/record/statement.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { daemonError } from '../errors.ts'
 

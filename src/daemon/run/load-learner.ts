@@ -6,7 +6,6 @@ import { isExternal } from '../../model/learner.ts'
 import { Trainer } from '../../model/trainer/trainer.ts'
 import type { ChangedRoster } from '../../peer/membership/roster-history.ts'
 import { hasTimetable } from '../../settings/defences.ts'
-import { hasUncalibratedModel } from '../../state/stored-model.ts'
 import { predictCost } from '../cost/predict-cost.ts'
 import {
   type ReceiveFirstModelOptions,
@@ -18,6 +17,7 @@ import { giveStatistics, hasScriptStatistics } from '../learner/script-statistic
 import { tolerateSlowTrainer } from '../learner/slow-trainer.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import { memberNumber, sharesVariable } from '../membership/member-number.ts'
+import { hasUncalibratedModel } from '../state/stored-model.ts'
 import type { MemberRun, Term } from './open-run.ts'
 import { checkSourceRun } from './source-run.ts'
 

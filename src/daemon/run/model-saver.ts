@@ -1,13 +1,13 @@
 /** Decides which files a member writes when it saves: its checkpoint, its model's files, or both. */
 
 import type { Step } from '../../messaging/mesh.ts'
-import { ModelFilePace } from '../../state/model-file-pace.ts'
-import { modelPath } from '../../state/state-directory.ts'
-import { restoreOnnx } from '../../state/stored-model.ts'
 import type { OpenedLearner } from '../learner/open-learner.ts'
 import type { statisticsMetadata } from '../learner/script-statistics.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import type { Recovery } from '../recovery/open-recovery.ts'
+import { ModelFilePace } from '../state/model-file-pace.ts'
+import { modelPath } from '../state/state-directory.ts'
+import { restoreOnnx } from '../state/stored-model.ts'
 import type { MemberRun, Term } from './open-run.ts'
 import type { StoredResult } from './stored-result.ts'
 

@@ -5,15 +5,15 @@
  */
 import type { Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
 import { systemClock } from '../../peer/base/system.ts'
-import { readEndVote, writeEndVote } from '../../state/state-directory.ts'
-import type { DaemonStatus } from '../../status/status.ts'
-import { isLeftOut } from '../../swarm-file/fold.ts'
-import { canChangeRoster } from '../../swarm-file/resize-swarm.ts'
+import type { DaemonStatus } from '../../results/status/status.ts'
+import { isLeftOut } from '../../settings/swarm-file/fold.ts'
+import { canChangeRoster } from '../../settings/swarm-file/resize-swarm.ts'
 import { daemonError } from '../errors.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import type { GatheredSwarm } from '../membership/gather-members.ts'
 import type { RosterService } from '../membership/roster-service.ts'
 import type { PeerContext } from '../start/open-peer.ts'
+import { readEndVote, writeEndVote } from '../state/state-directory.ts'
 
 /**
  * How long a member waits for the signatures before it begins another step. Fast steps would outrun them.

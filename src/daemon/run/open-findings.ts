@@ -1,13 +1,13 @@
 /** Logs findings, and keeps them across restarts and `--rounds`. */
 import { resolve } from 'node:path'
 import * as z from 'zod'
-import { labelCheckText } from '../../dashboard/label-check-text.ts'
-import { jsonFile } from '../../state/stored-file.ts'
+import { labelCheckText } from '../../results/dashboard/label-check-text.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { logLineOf } from '../../util/log.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import type { RosterService } from '../membership/roster-service.ts'
 import type { PeerContext } from '../start/open-peer.ts'
+import { jsonFile } from '../state/stored-file.ts'
 import { type Findings, findingsState } from '../status/findings.ts'
 
 interface RunIds {

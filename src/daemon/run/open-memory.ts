@@ -3,12 +3,12 @@ import { availableParallelism } from 'node:os'
 import { isLargeModel } from '../../agreement/model-buffers.ts'
 import type { PayloadMemory } from '../../peer/pull/payload.ts'
 import type { RunOptions } from '../../protocols/protocol.ts'
-import { Collector } from '../../state/collector.ts'
-import { ScratchFiles } from '../../state/scratch-files.ts'
-import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
+import type { ResolvedSwarm } from '../../settings/swarm-file/resolve-swarm.ts'
 import type { ScratchSpace } from '../../util/stored-data.ts'
 import { canWorkInBlocks, isStreaming } from '../cost/streaming.ts'
 import type { PeerContext } from '../start/open-peer.ts'
+import { Collector } from '../state/collector.ts'
+import { ScratchFiles } from '../state/scratch-files.ts'
 
 export const hasLargeModel = ({ plan }: ResolvedSwarm): boolean => isLargeModel(plan.dimension)
 

@@ -2,11 +2,11 @@
 import type { RuleState } from '../../gar/rule-state.ts'
 import type { Mesh } from '../../messaging/mesh.ts'
 import type { RuleContext } from '../../protocols/protocol.ts'
-import { readRuleState, ruleStatePath, writeRuleState } from '../../state/rule-state-file.ts'
-import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
+import type { ResolvedSwarm } from '../../settings/swarm-file/resolve-swarm.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import type { OpenedLearner } from '../learner/open-learner.ts'
 import type { PeerContext } from '../start/open-peer.ts'
+import { readRuleState, ruleStatePath, writeRuleState } from '../state/rule-state-file.ts'
 
 interface RuleSurroundings {
   readonly swarm: ResolvedSwarm

@@ -9,8 +9,7 @@ import type { Sharing } from '../../peer/services/share-with-members.ts'
 import { learnerSize } from '../../protocols/learner-size.ts'
 import { areModelsEqual } from '../../protocols/traits.ts'
 import { hasTimetable } from '../../settings/defences.ts'
-import { readPatience, type WaitVotes, writePatience } from '../../state/state-directory.ts'
-import { isLeftOut } from '../../swarm-file/fold.ts'
+import { isLeftOut } from '../../settings/swarm-file/fold.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
@@ -18,6 +17,7 @@ import type { ScriptOutcome } from '../learner/slow-trainer.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import type { GatheredSwarm } from '../membership/gather-members.ts'
 import type { PeerContext } from '../start/open-peer.ts'
+import { readPatience, type WaitVotes, writePatience } from '../state/state-directory.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 import { WaitStatus } from '../status/wait-status.ts'
 import { DaemonWaiting } from '../waiting/daemon-waiting.ts'
@@ -32,7 +32,7 @@ import { patienceWarnings, WaitWarnings, type WarningOutlet } from '../waiting/w
 export interface MemberWaiting {
   /** Has all members' claims. Without a timetable, it also extends the deadlines of messaging/exchange.ts. */
   readonly patience: Patience
-  /** Serves the rounds with a timetable (waiting/round-wait.ts). */
+  /** Serves the rounds with a timetable (messaging/waiting/round-wait.ts). */
   readonly rounds: DaemonWaiting
   /** Undefined if the members' models may differ by design. */
   readonly models: SplitModels | undefined

@@ -1,8 +1,8 @@
 /** Decides what `--publish-own` may send of the results that a member has made after the swarm's run. */
-import { canGroup, groupScores } from '../../scores/group-scores.ts'
-import type { OwnResults } from '../../scores/own-results.ts'
-import type { ScoreReport } from '../../scores/score-report.ts'
-import type { OwnPublication } from '../../state/stored-scores.ts'
+import { canGroup, groupScores } from '../../results/scores/group-scores.ts'
+import type { OwnResults } from '../../results/scores/own-results.ts'
+import type { ScoreReport } from '../../results/scores/score-report.ts'
+import type { OwnPublication } from '../state/stored-scores.ts'
 import { whyTooSimilar } from './own-scores.ts'
 
 interface Limits {

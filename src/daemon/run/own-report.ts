@@ -2,11 +2,12 @@
  * A member's part in the second reports, which follow the swarm's run once each site has trained alone. Sites need very
  * different times for that, so those that publish one announce it, and wait for each other.
  */
-import { shortPeer } from '../../dashboard/member-view.ts'
+
 import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
 import type { Host } from '../../peer/host/host.ts'
 import { metricsTimeoutMs } from '../../peer/limits/notes.ts'
-import type { OwnPublication } from '../../state/stored-scores.ts'
+import { shortPeer } from '../../results/dashboard/member-view.ts'
+import type { OwnPublication } from '../state/stored-scores.ts'
 import type { AdmittedPeer } from './become-member.ts'
 import { reachesMinimum } from './own-publication.ts'
 import { ownChannel } from './score-channels.ts'

@@ -2,8 +2,8 @@
 import type { ScoredCases } from '../../data/cases.ts'
 import { inQuotes, listSome } from '../../data/findings.ts'
 import type { Evaluation } from '../../model/learner.ts'
-import { canGroup } from '../../scores/group-scores.ts'
-import { maxScoredClasses, publishedSizesOf, type ScoreReport } from '../../scores/score-report.ts'
+import { canGroup } from '../../results/scores/group-scores.ts'
+import { maxScoredClasses, publishedSizesOf, type ScoreReport } from '../../results/scores/score-report.ts'
 
 export const noEvaluation =
   'the script has not evaluated the model. Pass it an evaluate that returns labels and scores'

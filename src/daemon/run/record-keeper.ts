@@ -9,10 +9,10 @@ import type { Host } from '../../peer/host/host.ts'
 import { serveCalls } from '../../peer/membership/json-call.ts'
 import { maxAttackersByRole } from '../../protocols/roles.ts'
 import { endsWithOneModel } from '../../protocols/traits.ts'
-import { statisticsProtocol } from '../../record/agreed-model.ts'
-import { attendanceOf } from '../../record/attendance.ts'
-import { sealEnvelope, signerOf } from '../../record/envelope.ts'
-import { StatementExchange } from '../../record/exchange.ts'
+import { statisticsProtocol } from '../../results/record/agreed-model.ts'
+import { attendanceOf } from '../../results/record/attendance.ts'
+import { sealEnvelope, signerOf } from '../../results/record/envelope.ts'
+import { StatementExchange } from '../../results/record/exchange.ts'
 import {
   entryOf,
   everReportedIn,
@@ -25,9 +25,9 @@ import {
   noteTraining,
   noteWeight,
   observationsIn,
-} from '../../record/journal.ts'
-import type { RunLink } from '../../record/lineage.ts'
-import { confirmedRounds, countRounds, type Rounds, setRound } from '../../record/rounds.ts'
+} from '../../results/record/journal.ts'
+import type { RunLink } from '../../results/record/lineage.ts'
+import { confirmedRounds, countRounds, type Rounds, setRound } from '../../results/record/rounds.ts'
 import {
   findVouchers,
   maxSignedScripts,
@@ -38,17 +38,12 @@ import {
   type Statement,
   statementTypes,
   weightsOf,
-} from '../../record/statement.ts'
-import { lackingRounds, unobservedRounds, watchedBy } from '../../record/summarise-run.ts'
-import { digestOfFile, digestsOfOnnx, openWeightFile, type WeightFile } from '../../record/weights.ts'
-import { throwIfUnreadable } from '../../state/damage/unreadable-file.ts'
-import { keepForeignJson } from '../../state/foreign-files.ts'
-import { medoidVersion } from '../../state/format.ts'
-import { modelPath } from '../../state/state-directory.ts'
-import { type JsonFile, jsonFile } from '../../state/stored-file.ts'
-import type { DaemonStatus } from '../../status/status.ts'
-import { recordF } from '../../swarm-file/resize-swarm.ts'
-import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
+} from '../../results/record/statement.ts'
+import { lackingRounds, unobservedRounds, watchedBy } from '../../results/record/summarise-run.ts'
+import { digestOfFile, digestsOfOnnx, openWeightFile, type WeightFile } from '../../results/record/weights.ts'
+import type { DaemonStatus } from '../../results/status/status.ts'
+import { recordF } from '../../settings/swarm-file/resize-swarm.ts'
+import type { ResolvedSwarm } from '../../settings/swarm-file/resolve-swarm.ts'
 import { type CodedError, reasonOf } from '../../util/coded-error.ts'
 import { sha256, toHex } from '../../util/digest.ts'
 import { logLineOf } from '../../util/log.ts'
@@ -58,6 +53,11 @@ import { hasOwnData } from '../learner/open-learner.ts'
 import type { GatheredSwarm } from '../membership/gather-members.ts'
 import type { RosterService } from '../membership/roster-service.ts'
 import type { PeerContext } from '../start/open-peer.ts'
+import { throwIfUnreadable } from '../state/damage/unreadable-file.ts'
+import { keepForeignJson } from '../state/foreign-files.ts'
+import { medoidVersion } from '../state/format.ts'
+import { modelPath } from '../state/state-directory.ts'
+import { type JsonFile, jsonFile } from '../state/stored-file.ts'
 import { isIgnored, isMiss } from '../status/member-history.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 import { readEarlierRuns } from './earlier-runs.ts'

@@ -2,7 +2,7 @@
 
 import type { Milliseconds } from '../../messaging/mesh.ts'
 import { Trainer } from '../../model/trainer/trainer.ts'
-import type { DaemonReport } from '../../status/status.ts'
+import type { DaemonReport } from '../../results/status/status.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import type { ModelSaver } from './model-saver.ts'
 import type { MemberRun, TrainingOutcome } from './open-run.ts'

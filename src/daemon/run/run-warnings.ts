@@ -1,8 +1,8 @@
 /** Collects the warnings that the status and the final report repeat. */
 
 import { Trainer } from '../../model/trainer/trainer.ts'
+import type { DaemonStatus } from '../../results/status/status.ts'
 import { hasTimetable } from '../../settings/defences.ts'
-import type { DaemonStatus } from '../../status/status.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { withoutCredentials } from '../../util/credentials.ts'
 import { lateAttackWarnings } from '../learner/attacker.ts'

@@ -2,7 +2,7 @@
 import * as z from 'zod'
 import type { PeerId } from '../../messaging/mesh.ts'
 import { maxScoresBytes } from '../../peer/limits/notes.ts'
-import { ownPublicationSchema, publicationSchema } from '../../state/stored-scores.ts'
+import { ownPublicationSchema, publicationSchema } from '../state/stored-scores.ts'
 
 export interface SignedPublication {
   readonly step: number

@@ -3,23 +3,27 @@
  * those that it receives. The report is on disk before it is sent, so a restart can only repeat it.
  */
 
-import { shortPeer } from '../../dashboard/member-view.ts'
 import { minimumOf } from '../../data/common/minimum-count.ts'
 import type { EvaluateOptions, Evaluation } from '../../model/learner.ts'
 import { Trainer } from '../../model/trainer/trainer.ts'
 import type { Host } from '../../peer/host/host.ts'
 import { metricsTimeoutMs, scoresGraceMs } from '../../peer/limits/notes.ts'
 import { maxAttackersByRole } from '../../protocols/roles.ts'
-import { runIdOf } from '../../record/statement.ts'
-import type { PooledStatus } from '../../scores/comparisons.ts'
-import { casesForGroups, groupScores } from '../../scores/group-scores.ts'
-import type { OwnResults } from '../../scores/own-results.ts'
-import { publishedSizesOf, type ScoreReport } from '../../scores/score-report.ts'
-import { allScoresOf } from '../../scores/site-scores.ts'
-import { findSetAside } from '../../state/damage/damaged-files.ts'
-import { isPresent } from '../../state/damage/unreadable-file.ts'
-import { statePath } from '../../state/state-files.ts'
-import type { JsonFile } from '../../state/stored-file.ts'
+import { shortPeer } from '../../results/dashboard/member-view.ts'
+import { runIdOf } from '../../results/record/statement.ts'
+import type { PooledStatus } from '../../results/scores/comparisons.ts'
+import { casesForGroups, groupScores } from '../../results/scores/group-scores.ts'
+import type { OwnResults } from '../../results/scores/own-results.ts'
+import { publishedSizesOf, type ScoreReport } from '../../results/scores/score-report.ts'
+import { allScoresOf } from '../../results/scores/site-scores.ts'
+import type { DaemonReport } from '../../results/status/status.ts'
+import { reasonOf } from '../../util/coded-error.ts'
+import { logLineOf } from '../../util/log.ts'
+import { daemonError } from '../errors.ts'
+import { findSetAside } from '../state/damage/damaged-files.ts'
+import { isPresent } from '../state/damage/unreadable-file.ts'
+import { statePath } from '../state/state-files.ts'
+import type { JsonFile } from '../state/stored-file.ts'
 import {
   pooledStatusOf,
   type ScorePublication,
@@ -28,11 +32,7 @@ import {
   scoresFile,
   scoresName,
   toStored,
-} from '../../state/stored-scores.ts'
-import type { DaemonReport } from '../../status/status.ts'
-import { reasonOf } from '../../util/coded-error.ts'
-import { logLineOf } from '../../util/log.ts'
-import { daemonError } from '../errors.ts'
+} from '../state/stored-scores.ts'
 import type { AdmittedPeer } from './become-member.ts'
 import { ownContentOf, reachesMinimum } from './own-publication.ts'
 import { OwnReports } from './own-report.ts'

@@ -1,7 +1,7 @@
 /** Reads the signed record of a finished run, and keeps only the valid statements of its members. */
 import { join } from 'node:path'
 import type { PeerId } from '../../messaging/mesh.ts'
-import { openEnvelope, signerOf } from '../../record/envelope.ts'
+import { openEnvelope, signerOf } from '../../results/record/envelope.ts'
 import {
   findVouchers,
   parseStatement,
@@ -9,12 +9,12 @@ import {
   recordSchema,
   runIdOf,
   type Statement,
-} from '../../record/statement.ts'
-import { agreed } from '../../record/witnesses.ts'
-import { readRoster } from '../../state/run-state.ts'
-import { readMembership, type StoredMembership } from '../../state/state-directory.ts'
-import { parseJson, readIfExists } from '../../state/stored-file.ts'
-import { recordF } from '../../swarm-file/resize-swarm.ts'
+} from '../../results/record/statement.ts'
+import { agreed } from '../../results/record/witnesses.ts'
+import { recordF } from '../../settings/swarm-file/resize-swarm.ts'
+import { readRoster } from '../state/run-state.ts'
+import { readMembership, type StoredMembership } from '../state/state-directory.ts'
+import { parseJson, readIfExists } from '../state/stored-file.ts'
 
 export type StoredRecord = Awaited<ReturnType<typeof openRecord>>
 

@@ -1,11 +1,11 @@
 /** What a restarted member has already saved of its run. */
 
-import { removeSavedRound } from '../../local-steps/saved/round-file.ts'
 import type { Step } from '../../messaging/mesh.ts'
 import { modelShape, readModel } from '../../model/files/model-file.ts'
 import { isExternal } from '../../model/learner.ts'
-import { modelPath } from '../../state/state-directory.ts'
-import { isEvaluationRun } from '../../swarm-file/evaluation-run.ts'
+import { isEvaluationRun } from '../../settings/swarm-file/evaluation-run.ts'
+import { removeSavedRound } from '../saved-rounds/round-file.ts'
+import { modelPath } from '../state/state-directory.ts'
 import type { MemberRun, Term, TrainingOutcome } from './open-run.ts'
 
 export interface StoredResult {

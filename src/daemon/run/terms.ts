@@ -6,7 +6,7 @@
 import type { Mesh } from '../../messaging/mesh.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
 import { maxAttackersByRole } from '../../protocols/roles.ts'
-import { swarmUnder } from '../../swarm-file/resize-swarm.ts'
+import { swarmUnder } from '../../settings/swarm-file/resize-swarm.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
 import { type Log, silentLog } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'

@@ -7,7 +7,7 @@
  */
 
 import { waitForStart } from '../../protocols/rendezvous.ts'
-import { isEvaluationRun } from '../../swarm-file/evaluation-run.ts'
+import { isEvaluationRun } from '../../settings/swarm-file/evaluation-run.ts'
 import { type CodedError, isCodedError } from '../../util/coded-error.ts'
 import { startTimeoutMs } from '../recovery/handover.ts'
 import { evaluateFirstModel } from './evaluate-first-model.ts'

@@ -15,14 +15,14 @@ import {
   decodeStatistics,
   statisticsProtocol,
   writeAgreedModel,
-} from '../../record/agreed-model.ts'
-import type { StatementExchange } from '../../record/exchange.ts'
-import { findNearModels, needsComparison } from '../../record/near-models.ts'
-import { isFirstForm, type Statement, statisticsOf, weightsOf } from '../../record/statement.ts'
-import { openWeightFile } from '../../record/weights.ts'
-import { modelPath } from '../../state/state-directory.ts'
+} from '../../results/record/agreed-model.ts'
+import type { StatementExchange } from '../../results/record/exchange.ts'
+import { findNearModels, needsComparison } from '../../results/record/near-models.ts'
+import { isFirstForm, type Statement, statisticsOf, weightsOf } from '../../results/record/statement.ts'
+import { openWeightFile } from '../../results/record/weights.ts'
 import { sha256, toHex } from '../../util/digest.ts'
 import { fileTimeoutMs } from '../recovery/handover.ts'
+import { modelPath } from '../state/state-directory.ts'
 
 export interface Comparison {
   readonly host: Host

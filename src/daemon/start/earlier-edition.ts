@@ -1,11 +1,12 @@
 /** Continues a run that began with the behaviour of an earlier edition. Its signed settings stay as they are. */
-import { removeSavedRound } from '../../local-steps/saved/round-file.ts'
+
 import { currentEdition, editionOf } from '../../settings/edition.ts'
-import { checkStateFormat } from '../../state/format.ts'
-import { readMembership } from '../../state/state-directory.ts'
-import { decodeSwarmDescription } from '../../swarm-file/swarm-file.ts'
+import { decodeSwarmDescription } from '../../settings/swarm-file/swarm-file.ts'
 import { CodedError, isCodedError } from '../../util/coded-error.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
+import { removeSavedRound } from '../saved-rounds/round-file.ts'
+import { checkStateFormat } from '../state/format.ts'
+import { readMembership } from '../state/state-directory.ts'
 
 /** The last format in which a saved round followed the run's edition. */
 const lastFormatWithEditions = 4

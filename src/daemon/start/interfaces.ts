@@ -3,9 +3,9 @@ import { peerError } from '../../peer/errors.ts'
 import { reachOf } from '../../peer/network/address-scope.ts'
 import { everyInterface, loopbackOnly } from '../../peer/network/given-addresses.ts'
 import { parseAddresses } from '../../peer/network/invitation.ts'
-import type { StoredMembership } from '../../state/state-directory.ts'
 import { printable } from '../../util/coded-error.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
+import type { StoredMembership } from '../state/state-directory.ts'
 import type { CompleteOptions } from './options.ts'
 
 export type InterfaceOptions = Pick<

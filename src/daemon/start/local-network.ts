@@ -5,10 +5,10 @@
 
 import type { Host } from '../../peer/host/host.ts'
 import { withPermissionAdvice } from '../../peer/network/local-network-permission.ts'
-import { readMembership } from '../../state/state-directory.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { logLineOf } from '../../util/log.ts'
 import type { SwarmOrigin } from '../membership/find-swarm.ts'
+import { readMembership } from '../state/state-directory.ts'
 import type { PeerContext } from './open-peer.ts'
 
 /**

@@ -1,12 +1,12 @@
 /** Checks whether this machine has enough memory and disk space for the model of a swarm. */
 import { stat, statfs } from 'node:fs/promises'
-import { statePath } from '../../state/state-files.ts'
 import { formatBytes } from '../../util/format.ts'
 import { heapShare, requireAddressSpace } from '../../util/machine/address-space.ts'
 import { freeBytes } from '../../util/machine/disk-space.ts'
 import { freeMemory, memoryLimit } from '../../util/machine/memory-limit.ts'
 import type { DaemonCost, DiskNeed, Need } from '../cost/predict-cost.ts'
 import { daemonError } from '../errors.ts'
+import { statePath } from '../state/state-files.ts'
 
 /** The resources of this machine, in bytes. */
 export interface Machine {

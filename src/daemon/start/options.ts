@@ -7,10 +7,10 @@ import { peerError } from '../../peer/errors.ts'
 import type { Certificate } from '../../peer/network/certificate.ts'
 import { withUsableAddresses } from '../../peer/network/given-addresses.ts'
 import { parseInvitation } from '../../peer/network/invitation.ts'
-import type { PublishOwn } from '../../scores/own-results.ts'
-import type { DaemonReport, DaemonStatus } from '../../status/status.ts'
-import type { OwnRuleCopy } from '../../swarm-file/own-rule-setting.ts'
-import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
+import type { PublishOwn } from '../../results/scores/own-results.ts'
+import type { DaemonReport, DaemonStatus } from '../../results/status/status.ts'
+import type { OwnRuleCopy } from '../../settings/swarm-file/own-rule-setting.ts'
+import type { SwarmSettings } from '../../settings/swarm-file/swarm-schema.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf, silentLog } from '../../util/log.ts'
 import type { AttackChoice } from '../learner/attacker.ts'
@@ -18,9 +18,9 @@ import type { KnownSwarm, SwarmOrigin } from '../membership/find-swarm.ts'
 import type { RoundStop } from '../recovery/round-stop.ts'
 
 // To add a flag of `up` (`publishMetrics` is an example):
-// 1. Declare it in commands/swarm/declare.ts, add it to the flags in up.ts, and pass it on as a field here.
-//    Give `runDaemon` the same checks in commands/swarm/embedded-checks.ts.
-// 2. If a restart must remember it, add an optional field to state/stored-options.ts, and a flag that undoes it.
+// 1. Declare it in cli/swarm/declare.ts, add it to the flags in up.ts, and pass it on as a field here.
+//    Give `runDaemon` the same checks in daemon/embedded/embedded-checks.ts.
+// 2. If a restart must remember it, add an optional field to daemon/state/stored-options.ts, and a flag that undoes it.
 // 3. If it sends anything that depends on a member's data, refuse it for private swarms in privacy-choices.ts.
 // 4. List it in coverage.ts and up-words.ts of test/scenarios/operator, and run `npx node scripts/settings.ts`.
 export interface DaemonOptions {

@@ -8,8 +8,8 @@ import { onDemand, type RoundOfTag } from '../../peer/pull/postponed-payloads.ts
 import type { CatchUp } from '../../protocols/protocol.ts'
 import { modelTagsOf } from '../../protocols/recovery-method.ts'
 import { traitsOf } from '../../protocols/traits.ts'
-import { isEvaluationRun } from '../../swarm-file/evaluation-run.ts'
-import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
+import { isEvaluationRun } from '../../settings/swarm-file/evaluation-run.ts'
+import type { ResolvedSwarm } from '../../settings/swarm-file/resolve-swarm.ts'
 
 /** Returns undefined if the mesh must download every payload. */
 export function roundOfTag(swarm: ResolvedSwarm): RoundOfTag | undefined {

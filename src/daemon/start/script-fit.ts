@@ -8,7 +8,7 @@ import { digestOfColumns } from '../../model/trainer/feature-statistics.ts'
 import { clientName } from '../../model/trainer/script-language.ts'
 import type { Trainer } from '../../model/trainer/trainer.ts'
 import { traitsOf } from '../../protocols/traits.ts'
-import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
+import type { ResolvedSwarm } from '../../settings/swarm-file/resolve-swarm.ts'
 import { printable } from '../../util/coded-error.ts'
 import { daemonError } from '../errors.ts'
 

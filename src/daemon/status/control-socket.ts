@@ -12,16 +12,16 @@ import { hostname } from 'node:os'
 import * as z from 'zod'
 import type { Proposal } from '../../peer/membership/roster-change.ts'
 import { noteSchema, voteSchema } from '../../peer/services/member-notes.ts'
+import { type DaemonStatus, statusSchema } from '../../results/status/status.ts'
+import { CodedError, isCodedError, printable } from '../../util/coded-error.ts'
+import { daemonError } from '../errors.ts'
 import {
   type ChangeRequest,
   changeRequestSchema,
   isInUse,
   type LockHolder,
   readLockHolder,
-} from '../../state/state-directory.ts'
-import { type DaemonStatus, statusSchema } from '../../status/status.ts'
-import { CodedError, isCodedError, printable } from '../../util/coded-error.ts'
-import { daemonError } from '../errors.ts'
+} from '../state/state-directory.ts'
 
 const requestSchema = z.discriminatedUnion('ask', [
   z.strictObject({ ask: z.literal('status') }),

@@ -1,6 +1,6 @@
 /** The sentences of findings. Each gives its evidence and the next step. Only a proof accuses anybody. */
 import type { ClassPair } from '../../data/label-check.ts'
-import { findingAdvice } from '../../status/finding-advice.ts'
+import { findingAdvice } from '../../results/status/finding-advice.ts'
 import { createErrorFactory, printable, type Sentences } from '../../util/coded-error.ts'
 import type { ForgedEvidence } from './forged-models.ts'
 import { type OversizedEvidence, oversizedFactor } from './oversized-updates.ts'

@@ -2,7 +2,7 @@
 
 import type { LabelCheck } from '../../data/label-check.ts'
 import type { Evaluation } from '../../model/learner.ts'
-import type { LabelCheckState } from '../../status/status.ts'
+import type { LabelCheckState } from '../../results/status/status.ts'
 import { usualName } from '../../util/metric-names.ts'
 import type { SiteFinding } from './errors.ts'
 

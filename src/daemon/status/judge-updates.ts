@@ -1,7 +1,7 @@
 /** Notices a member whose updates have a far smaller or larger norm than its number of samples explains. */
 
-import { quantisationRatio } from '../../dashboard/update-norm.ts'
 import type { PeerId } from '../../messaging/mesh.ts'
+import { quantisationRatio } from '../../results/dashboard/update-norm.ts'
 import type { Mark } from './member-history.ts'
 
 /** A finding needs this many unusual updates in a row. */

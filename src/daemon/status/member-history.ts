@@ -8,7 +8,7 @@
 import type { PeerId, Step } from '../../messaging/mesh.ts'
 import { maxNotedSteps } from '../../peer/limits/notes.ts'
 import type { Note } from '../../peer/services/member-notes.ts'
-import type { DaemonStatus } from '../../status/status.ts'
+import type { DaemonStatus } from '../../results/status/status.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { isMany, type MissCause, missCauses } from '../../util/format.ts'
 import { daemonError, voteToWaitLonger } from '../errors.ts'

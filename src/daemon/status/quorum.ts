@@ -5,7 +5,7 @@
  * two attacking workers loses its quorum when three workers are absent.
  */
 import type { Member, PeerId } from '../../messaging/mesh.ts'
-import type { DaemonStatus } from '../../status/status.ts'
+import type { DaemonStatus } from '../../results/status/status.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
 

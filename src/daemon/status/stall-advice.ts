@@ -1,6 +1,6 @@
 /** Tells the operator of a stalled peer what to check, and then how to go on without the members that it waits for. */
 
-import type { DaemonStatus } from '../../status/status.ts'
+import type { DaemonStatus } from '../../results/status/status.ts'
 import { formatDuration } from '../../util/format.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 

@@ -2,9 +2,9 @@
 
 import type { Patience } from '../../messaging/deadlines/patience.ts'
 import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
-import type { DaemonStatus } from '../../status/status.ts'
-import { causes, type Wait } from '../../waiting/round-wait.ts'
-import type { WorkTimer } from '../../waiting/work-timer.ts'
+import { causes, type Wait } from '../../messaging/waiting/round-wait.ts'
+import type { WorkTimer } from '../../messaging/waiting/work-timer.ts'
+import type { DaemonStatus } from '../../results/status/status.ts'
 
 /** The waiting of rounds with a timetable. */
 export interface WaitSource {

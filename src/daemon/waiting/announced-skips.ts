@@ -7,8 +7,8 @@
  * of the first two since the receiver's start. An attacker that declines one round at a time is therefore not named.
  */
 import type { Mesh } from '../../messaging/mesh.ts'
+import type { AnnouncedSkips } from '../../messaging/waiting/interfaces.ts'
 import type { Greeter } from '../../peer/messages/greeter.ts'
-import type { AnnouncedSkips } from '../../waiting/interfaces.ts'
 import type { RecoveryRules } from '../recovery/recovery-rules.ts'
 
 interface Hellos {

@@ -1,23 +1,23 @@
 /**
- * Connects the rounds with a timetable (src/waiting) to a daemon. The members' hellos, notes and votes go in. The current
+ * Connects the rounds with a timetable (src/messaging/waiting) to a daemon. The members' hellos, notes and votes go in. The current
  * wait comes out, for the status and the warnings.
  */
 
 import type { Patience, PatienceOptions } from '../../messaging/deadlines/patience.ts'
 import type { Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
 import type { Quorums } from '../../messaging/quorums.ts'
-import { systemClock } from '../../peer/base/system.ts'
-import type { RoundWaiting } from '../../waiting/interfaces.ts'
-import type { WorkStatement } from '../../waiting/member-table.ts'
-import { RoundPace } from '../../waiting/round-pace.ts'
-import { causes, type RoundWait, type Wait } from '../../waiting/round-wait.ts'
+import type { RoundWaiting } from '../../messaging/waiting/interfaces.ts'
+import type { WorkStatement } from '../../messaging/waiting/member-table.ts'
+import { RoundPace } from '../../messaging/waiting/round-pace.ts'
+import { causes, type RoundWait, type Wait } from '../../messaging/waiting/round-wait.ts'
 import {
   agreedLimitMs,
   type LimitWishes,
   type WaitSettings,
   type WaitTimes,
-} from '../../waiting/wait-times.ts'
-import { WorkTimer } from '../../waiting/work-timer.ts'
+} from '../../messaging/waiting/wait-times.ts'
+import { WorkTimer } from '../../messaging/waiting/work-timer.ts'
+import { systemClock } from '../../peer/base/system.ts'
 import type { RecoveryRules } from '../recovery/recovery-rules.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 import type { WaitSource } from '../status/wait-status.ts'

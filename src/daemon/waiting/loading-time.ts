@@ -1,7 +1,7 @@
 /** Counts the time for which the limit on training stands still, because restarted members load their scripts. */
 import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
+import { maxLoadingMs } from '../../messaging/waiting/wait-times.ts'
 import { type DefenceSettings, hasLearnTimetable } from '../../settings/defences.ts'
-import { maxLoadingMs } from '../../waiting/wait-times.ts'
 
 /** Returns how much of that time each member may cause in all. An agreed limit covers loading too. */
 export function loadingAllowanceMs(settings: DefenceSettings): Milliseconds {

@@ -5,16 +5,16 @@
 
 import { tolerance } from '../../messaging/deadlines/patience.ts'
 import type { Milliseconds } from '../../messaging/mesh.ts'
-import type { DefenceSettings } from '../../settings/defences.ts'
-import { never } from '../../waiting/member-table.ts'
+import { never } from '../../messaging/waiting/member-table.ts'
 import {
   agreedLimitMs,
   type LimitWishes,
   trainingLimitMs,
   type WaitSettings,
   type WaitTimes,
-} from '../../waiting/wait-times.ts'
-import type { WorkTimer } from '../../waiting/work-timer.ts'
+} from '../../messaging/waiting/wait-times.ts'
+import type { WorkTimer } from '../../messaging/waiting/work-timer.ts'
+import type { DefenceSettings } from '../../settings/defences.ts'
 import { loadingAllowanceMs } from './loading-time.ts'
 
 /** A script with short rounds may pause for this long, for example to compile a kernel or to fill a cache. */

@@ -1,7 +1,7 @@
 /** Decides what this member says about its own work. The others decide from that whether to wait for it. */
 import type { WorkClaim } from '../../messaging/deadlines/patience.ts'
 import type { Clock, Milliseconds, Step } from '../../messaging/mesh.ts'
-import type { WaitVotes } from '../../state/state-directory.ts'
+import type { WaitVotes } from '../state/state-directory.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 import type { DaemonWaiting } from './daemon-waiting.ts'
 import type { ScriptSteps } from './script-steps.ts'

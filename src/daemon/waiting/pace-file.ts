@@ -1,7 +1,7 @@
 /** Stores the pace of the rounds. After a power cut of all, no member would otherwise know how long to wait for the last. */
 import * as z from 'zod'
-import { jsonFile } from '../../state/stored-file.ts'
-import type { KnownPace } from '../../waiting/interfaces.ts'
+import type { KnownPace } from '../../messaging/waiting/interfaces.ts'
+import { jsonFile } from '../state/stored-file.ts'
 
 const ms = z.number().min(0)
 const storedSchema = z.object({ run: z.string(), roundMs: ms, trainingMs: ms, members: z.array(z.string()) })

@@ -1,7 +1,7 @@
 import { maxGradientBytes } from '../../agreement/gradients/format.ts'
+import { exchangeTimes, type WaitTimes } from '../../messaging/waiting/wait-times.ts'
 import { canLimitRounds, hasTimetable } from '../../settings/defences.ts'
-import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
-import { exchangeTimes, type WaitTimes } from '../../waiting/wait-times.ts'
+import type { ResolvedSwarm } from '../../settings/swarm-file/resolve-swarm.ts'
 
 type Swarm = Pick<ResolvedSwarm, 'settings' | 'plan' | 'protocol'>
 

@@ -10,11 +10,11 @@ import {
   tolerance,
 } from '../../messaging/deadlines/patience.ts'
 import type { Milliseconds, PeerId } from '../../messaging/mesh.ts'
+import { never } from '../../messaging/waiting/member-table.ts'
+import { causes, type Wait } from '../../messaging/waiting/round-wait.ts'
 import { peerError } from '../../peer/errors.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
-import { never } from '../../waiting/member-table.ts'
-import { causes, type Wait } from '../../waiting/round-wait.ts'
 import { daemonError } from '../errors.ts'
 
 /** A member that has used this share of its time is named, so an attacker cannot hide by being just in time. */

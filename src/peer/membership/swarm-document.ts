@@ -1,7 +1,7 @@
 /**
  * The swarm document: the description of a swarm, signed by its founder. The swarm id is a digest of the description
  * and the founder's peer id. So a joiner that knows the id recognises the right document, no matter which peer sends
- * it. `swarm-file/swarm-file.ts` reads the description.
+ * it. `settings/swarm-file/swarm-file.ts` reads the description.
  */
 import * as z from 'zod'
 import type { PeerId } from '../../messaging/mesh.ts'

@@ -1,5 +1,5 @@
 /** Flags the runs whose scripts may not have done what the study's table says. */
-import type { ComparedRun, RunFlag, SiteInRun } from '../../dashboard/study/results.ts'
+import type { ComparedRun, RunFlag, SiteInRun } from '../../results/dashboard/study/results.ts'
 import { maxUnreadSettings } from '../history.ts'
 
 const namesOf = (sites: readonly SiteInRun[]) => sites.map(({ name }) => name).join(', ')

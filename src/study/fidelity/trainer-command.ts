@@ -5,7 +5,7 @@
 import { realpathSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { isAbsolute, join, relative, resolve } from 'node:path'
-import { isWithin } from '../../project/paths.ts'
+import { isWithin } from '../../daemon/project/paths.ts'
 import type { CodeListing } from '../frozen-code.ts'
 
 export interface Bypass {

@@ -1,10 +1,10 @@
 /** Finds the settings that a study varies in vain. Its table would list equal runs as different experiments. */
 
-import type { RunFlag } from '../../dashboard/study/results.ts'
+import type { RunFlag } from '../../results/dashboard/study/results.ts'
 import type { ConfigValue } from '../../settings/config.ts'
-import { swarmError } from '../../swarm-file/errors.ts'
-import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
-import { whyNoEffect } from '../../swarm-file/script-effects.ts'
+import { swarmError } from '../../settings/swarm-file/errors.ts'
+import type { ResolvedSwarm } from '../../settings/swarm-file/resolve-swarm.ts'
+import { whyNoEffect } from '../../settings/swarm-file/script-effects.ts'
 import { type CodedError, isCodedError } from '../../util/coded-error.ts'
 import type { StudyRequest } from '../history.ts'
 import { type ProposedRun, swarmOfRun } from '../run-settings.ts'

@@ -1,10 +1,10 @@
 /** Derives the study after a change of its sites. Every site does this itself, so all get the same n and f. */
 
 import type { PeerId } from '../../messaging/mesh.ts'
-import { resizeSwarm } from '../../swarm-file/resize-swarm.ts'
-import type { ResolvedSwarm } from '../../swarm-file/resolve-swarm.ts'
-import { resolveUncheckedSwarm } from '../../swarm-file/resolve-swarm.ts'
-import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
+import { resizeSwarm } from '../../settings/swarm-file/resize-swarm.ts'
+import type { ResolvedSwarm } from '../../settings/swarm-file/resolve-swarm.ts'
+import { resolveUncheckedSwarm } from '../../settings/swarm-file/resolve-swarm.ts'
+import type { SwarmSettings } from '../../settings/swarm-file/swarm-schema.ts'
 import type { Study } from '../study-file.ts'
 import type { StudyTerms } from '../terms.ts'
 import { type DecidedChange, listIdAfter, type SiteChange } from './site-change.ts'

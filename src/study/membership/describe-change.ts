@@ -1,7 +1,7 @@
 /** Puts changes of a study's sites into words and commands. */
 
-import type { RunFlag } from '../../dashboard/study/results.ts'
 import type { PeerId } from '../../messaging/mesh.ts'
+import type { RunFlag } from '../../results/dashboard/study/results.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { type Study, siteName, siteNames } from '../study-file.ts'
 import type { DecidedChange, SiteChange } from './site-change.ts'

@@ -1,9 +1,9 @@
 /** Which sites a run can start without. */
 
 import type { PeerId } from '../../messaging/mesh.ts'
-import { allowsAbsence } from '../../swarm-file/absent-members.ts'
-import { resolveUncheckedSwarm } from '../../swarm-file/resolve-swarm.ts'
-import type { SwarmSettings } from '../../swarm-file/swarm-schema.ts'
+import { allowsAbsence } from '../../settings/swarm-file/absent-members.ts'
+import { resolveUncheckedSwarm } from '../../settings/swarm-file/resolve-swarm.ts'
+import type { SwarmSettings } from '../../settings/swarm-file/swarm-schema.ts'
 import { hasEnded, type StudyRun } from '../history.ts'
 
 export const sitesThatEnded = ({ sites }: StudyRun): PeerId[] =>

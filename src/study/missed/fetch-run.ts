@@ -7,15 +7,20 @@ import { readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import type { StoredRecord } from '../../daemon/run/stored-record.ts'
+import { writeWithChecksumFile } from '../../daemon/state/damage/checksum-file.ts'
+import { isPresent } from '../../daemon/state/damage/unreadable-file.ts'
+import { copyIdentity } from '../../daemon/state/key.ts'
+import {
+  isInUse,
+  makeStateDirectory,
+  modelPath,
+  writeMembership,
+} from '../../daemon/state/state-directory.ts'
+import { statePath } from '../../daemon/state/state-files.ts'
+import { parseJson } from '../../daemon/state/stored-file.ts'
 import { maxMetricsBytes } from '../../peer/limits/notes.ts'
 import { maxStatementBytes } from '../../peer/limits/statements.ts'
-import { openPortableModel } from '../../record/portable-model.ts'
-import { writeWithChecksumFile } from '../../state/damage/checksum-file.ts'
-import { isPresent } from '../../state/damage/unreadable-file.ts'
-import { copyIdentity } from '../../state/key.ts'
-import { isInUse, makeStateDirectory, modelPath, writeMembership } from '../../state/state-directory.ts'
-import { statePath } from '../../state/state-files.ts'
-import { parseJson } from '../../state/stored-file.ts'
+import { openPortableModel } from '../../results/record/portable-model.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { requireStudyRoom } from '../disk.ts'
 import { settingsOfRun } from '../run-settings.ts'

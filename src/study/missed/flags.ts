@@ -1,7 +1,7 @@
 /** The flags of a study's table for sites that were away. */
 
-import type { RunFlag } from '../../dashboard/study/results.ts'
 import type { PeerId } from '../../messaging/mesh.ts'
+import type { RunFlag } from '../../results/dashboard/study/results.ts'
 import type { StudyRun, StudyRunState } from '../history.ts'
 
 /**

@@ -4,7 +4,7 @@
  * statements list the runs that their signers have finished, so a run that the founder has hidden also comes to light.
  */
 import { pastRunsFile } from '../../daemon/run/past-runs.ts'
-import { confirmedRounds, type Rounds } from '../../record/rounds.ts'
+import { confirmedRounds, type Rounds } from '../../results/record/rounds.ts'
 import { finishersOf, type StudyRun } from '../history.ts'
 import { isSiteOfRun } from '../membership/member-votes.ts'
 import type { StudySite } from '../site.ts'

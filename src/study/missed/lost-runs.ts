@@ -3,8 +3,8 @@
  * never starts a run on their word. The results then arrive like those of any missed run.
  */
 import { rename } from 'node:fs/promises'
+import { isPresent } from '../../daemon/state/damage/unreadable-file.ts'
 import type { PeerId } from '../../messaging/mesh.ts'
-import { isPresent } from '../../state/damage/unreadable-file.ts'
 import { isCodedError } from '../../util/coded-error.ts'
 import { cancelledCause, finishersOf, readStudyRuns, type StudyRun, type StudyRunState } from '../history.ts'
 import type { LostRun } from '../messages.ts'

@@ -1,9 +1,9 @@
 /** What a study's table says about the sites that were absent from a run. */
 
-import { attendanceText } from '../../dashboard/attendance-text.ts'
-import type { ComparedRun, RunFlag } from '../../dashboard/study/results.ts'
 import type { PeerId } from '../../messaging/mesh.ts'
-import { confirmedRounds, type Rounds } from '../../record/rounds.ts'
+import { attendanceText } from '../../results/dashboard/attendance-text.ts'
+import type { ComparedRun, RunFlag } from '../../results/dashboard/study/results.ts'
+import { confirmedRounds, type Rounds } from '../../results/record/rounds.ts'
 import type { StudyRun } from '../history.ts'
 import type { RunEvidence } from './run-evidence.ts'
 

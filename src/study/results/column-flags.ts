@@ -3,8 +3,8 @@
  * depends on f and on who takes part. So a fold may learn from a column that the run with all sites has dropped.
  */
 import type { ColumnUse, ColumnUses } from '../../daemon/learner/script-statistics.ts'
-import { listNames } from '../../dashboard/member-view.ts'
-import { type ComparedRun, describeRuns, type RunFlag } from '../../dashboard/study/results.ts'
+import { listNames } from '../../results/dashboard/member-view.ts'
+import { type ComparedRun, describeRuns, type RunFlag } from '../../results/dashboard/study/results.ts'
 import { printable } from '../../util/coded-error.ts'
 
 const sentences: Record<ColumnUse, (columns: string, otherRuns: string) => string> = {

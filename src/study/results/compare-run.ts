@@ -1,8 +1,9 @@
 /** Makes one row of a study's table from the run's entry in the history and from its state directory. */
 
-import { figuresOf } from '../../dashboard/figures.ts'
-import { shortPeer } from '../../dashboard/member-view.ts'
-import { obstacleToPooling, pool, type SiteResult } from '../../dashboard/site-results.ts'
+import type { PeerId } from '../../messaging/mesh.ts'
+import { figuresOf } from '../../results/dashboard/figures.ts'
+import { shortPeer } from '../../results/dashboard/member-view.ts'
+import { obstacleToPooling, pool, type SiteResult } from '../../results/dashboard/site-results.ts'
 import type {
   ComparedRun,
   RunFlag,
@@ -10,12 +11,11 @@ import type {
   SiteInRun,
   SiteSpending,
   TrainersFigures,
-} from '../../dashboard/study/results.ts'
-import type { PeerId } from '../../messaging/mesh.ts'
-import { countRounds } from '../../record/rounds.ts'
-import { trainedRounds } from '../../record/summarise-run.ts'
+} from '../../results/dashboard/study/results.ts'
+import { countRounds } from '../../results/record/rounds.ts'
+import { trainedRounds } from '../../results/record/summarise-run.ts'
+import type { DaemonStatus } from '../../results/status/status.ts'
 import type { ConfigValue } from '../../settings/config.ts'
-import type { DaemonStatus } from '../../status/status.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import { shownStep } from '../../util/format.ts'
 import { valueAt } from '../../util/settings-table.ts'

@@ -1,9 +1,9 @@
 /** Serves the dashboard of a study from a site's files. It needs no supervisor, and follows one that runs. */
 import { existsSync } from 'node:fs'
-import type { PageServer } from '../../dashboard/dashboard-server.ts'
-import { serveStudy } from '../../dashboard/study/study-server.ts'
 import type { PeerId } from '../../messaging/mesh.ts'
-import type { PlottedPoint } from '../../status/run-content.ts'
+import type { PageServer } from '../../results/dashboard/dashboard-server.ts'
+import { serveStudy } from '../../results/dashboard/study/study-server.ts'
+import type { PlottedPoint } from '../../results/status/run-content.ts'
 import { hasEnded, readStudyHistory, type StudyRun } from '../history.ts'
 import { sitesEver } from '../membership/site-lists.ts'
 import { runPaths } from '../study-directory.ts'

@@ -6,16 +6,16 @@ import {
   heldOutScore,
   isVoidRun,
   type SiteFold,
-} from '../../dashboard/study/folds.ts'
+} from '../../results/dashboard/study/folds.ts'
 import {
   describeVariant,
   figureIn,
   flagKinds,
   type StudyResults,
   sitesWithRole,
-} from '../../dashboard/study/results.ts'
-import { combinedTitle } from '../../dashboard/study/tables.ts'
-import { drawForest, type ForestGroup } from '../../research/report/charts.ts'
+} from '../../results/dashboard/study/results.ts'
+import { combinedTitle } from '../../results/dashboard/study/tables.ts'
+import { drawForest, type ForestGroup } from '../../results/plots/charts.ts'
 import { printable } from '../../util/coded-error.ts'
 
 /** Returns an SVG with a line for each fold, also for those that have no score. */

@@ -1,7 +1,7 @@
 /** Finds the sites whose data have not trained the model that a run evaluates. */
 
-import type { ComparedRun } from '../../dashboard/study/results.ts'
 import type { PeerId } from '../../messaging/mesh.ts'
+import type { ComparedRun } from '../../results/dashboard/study/results.ts'
 import type { StudyHistory, StudyRun } from '../history.ts'
 import { siteNumber } from '../membership/changed-study.ts'
 import { sitesEver, sitesOfRun } from '../membership/site-lists.ts'

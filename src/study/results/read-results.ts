@@ -1,7 +1,7 @@
 /** Reads the results of all runs that a site knows. */
 
 import type { ColumnUses } from '../../daemon/learner/script-statistics.ts'
-import type { ComparedRun, StudyResults } from '../../dashboard/study/results.ts'
+import type { ComparedRun, StudyResults } from '../../results/dashboard/study/results.ts'
 import { flagEqualModels } from '../fidelity/script-flags.ts'
 import { readStudyHistory, type StudyHistory, type StudyRun } from '../history.ts'
 import { sitesEver } from '../membership/site-lists.ts'

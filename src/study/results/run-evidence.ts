@@ -2,12 +2,17 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { type ColumnUses, readColumnUses } from '../../daemon/learner/script-statistics.ts'
-import { withLatestSpending } from '../../dashboard/latest-spending.ts'
-import { shortPeer } from '../../dashboard/member-view.ts'
+import { requireUndamaged } from '../../daemon/state/damage/damaged-files.ts'
+import { findLocalTensors } from '../../daemon/state/local-tensors.ts'
+import { readRunState } from '../../daemon/state/run-state.ts'
+import { jsonFile } from '../../daemon/state/stored-file.ts'
+import { pooledStatusOf, scoresFile } from '../../daemon/state/stored-scores.ts'
 import type { PeerId } from '../../messaging/mesh.ts'
-import { attendanceOf } from '../../record/attendance.ts'
-import { openEnvelope, signerOf } from '../../record/envelope.ts'
-import { journalName, journalSchema } from '../../record/journal.ts'
+import { withLatestSpending } from '../../results/dashboard/latest-spending.ts'
+import { shortPeer } from '../../results/dashboard/member-view.ts'
+import { attendanceOf } from '../../results/record/attendance.ts'
+import { openEnvelope, signerOf } from '../../results/record/envelope.ts'
+import { journalName, journalSchema } from '../../results/record/journal.ts'
 import {
   parseStatement,
   type RunId,
@@ -16,15 +21,10 @@ import {
   runIdOf,
   type Statement,
   weightsOf,
-} from '../../record/statement.ts'
-import { requireUndamaged } from '../../state/damage/damaged-files.ts'
-import { findLocalTensors } from '../../state/local-tensors.ts'
-import { readRunState } from '../../state/run-state.ts'
-import { jsonFile } from '../../state/stored-file.ts'
-import { pooledStatusOf, scoresFile } from '../../state/stored-scores.ts'
-import type { PlottedPoint } from '../../status/run-content.ts'
-import { RunRecord } from '../../status/run-record.ts'
-import type { DaemonStatus } from '../../status/status.ts'
+} from '../../results/record/statement.ts'
+import type { PlottedPoint } from '../../results/status/run-content.ts'
+import { RunRecord } from '../../results/status/run-record.ts'
+import type { DaemonStatus } from '../../results/status/status.ts'
 import { studyError } from '../errors.ts'
 import { hasFlowerState } from '../missed/continuation.ts'
 

@@ -3,10 +3,10 @@
  * the model. A flag only asks for care, so the word of one member suffices.
  */
 
-import type { RunFlag } from '../../dashboard/study/results.ts'
 import type { PeerId } from '../../messaging/mesh.ts'
-import { confirmedRounds, countRounds, gapsIn } from '../../record/rounds.ts'
-import { watchedBy } from '../../record/summarise-run.ts'
+import type { RunFlag } from '../../results/dashboard/study/results.ts'
+import { confirmedRounds, countRounds, gapsIn } from '../../results/record/rounds.ts'
+import { watchedBy } from '../../results/record/summarise-run.ts'
 import { shownStep } from '../../util/format.ts'
 import type { StudyRun } from '../history.ts'
 import { presentMembers, type RunEvidence, type Testimony } from './run-evidence.ts'

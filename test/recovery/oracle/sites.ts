@@ -1,12 +1,12 @@
 /** The swarms of the oracle, and their deterministic scripts. */
 import { setTimeout } from 'node:timers/promises'
-import type { LearnRule } from '../../../src/commands/shared/choices.ts'
+import { storedSwarms } from '../../../src/daemon/state/local-tensors.ts'
+import { readIfExists } from '../../../src/daemon/state/stored-file.ts'
 import { layoutOf } from '../../../src/model/flatten.ts'
 import { type ExternalLearner, wrapLearner } from '../../../src/model/learner.ts'
+import type { LearnRule } from '../../../src/settings/choices.ts'
 import { privateRule } from '../../../src/settings/defaults/private-training.ts'
-import { storedSwarms } from '../../../src/state/local-tensors.ts'
-import { readIfExists } from '../../../src/state/stored-file.ts'
-import { type ResolvedSwarm, resolveSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
+import { type ResolvedSwarm, resolveSwarm } from '../../../src/settings/swarm-file/resolve-swarm.ts'
 import { writeFileAtomic } from '../../../src/util/write-file.ts'
 import {
   type Consortium,

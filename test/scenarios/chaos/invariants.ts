@@ -1,5 +1,5 @@
 /** What must hold in a run, whatever its faults are. Nothing here depends on time. */
-import type { DaemonStatus } from '../../../src/status/status.ts'
+import type { DaemonStatus } from '../../../src/results/status/status.ts'
 import { type CheckKind, checkKinds, type HeldModel, HeldModels } from '../lost-training/held-models.ts'
 import type { RoundLength } from '../lost-training/round-length.ts'
 

@@ -1,5 +1,5 @@
 /**
- * Checks a run against the claims of src/waiting/README.md. c is the longest honest training.
+ * Checks a run against the claims of src/messaging/waiting/README.md. c is the longest honest training.
  *
  * 1. With L >= c + 4 delta and sound links, every honest update counts at every honest member.
  * 2. At most X + L + 3 delta pass between two reveals, plus Y for each exchange of models.

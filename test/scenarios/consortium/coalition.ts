@@ -6,9 +6,9 @@
  * sends right after a chosen honest message. Its closings leave out victims, or need a list that only some members get.
  */
 
-import { closingFor, encodeList } from '../../../src/local-steps/commitments/commitment-messages.ts'
 import type { Mesh, Milliseconds, PeerId, Tag } from '../../../src/messaging/mesh.ts'
 import { formatTag } from '../../../src/messaging/tag.ts'
+import { closingFor, encodeList } from '../../../src/protocols/local-steps/commitments/commitment-messages.ts'
 import { type Random, seededRandom } from '../../../src/util/prng.ts'
 import { bytesOf } from '../../../src/util/typed-array.ts'
 import { hasFalseReturns, sitesWith } from './consortium.ts'

@@ -1,13 +1,13 @@
 /** Describes a run of sites that train a script. Both the simulator and whole daemons can play it. */
 
-import type { LearnRule } from '../../../src/commands/shared/choices.ts'
-import { admitOnly } from '../../../src/commands/swarm/init.ts'
-import { newSwarm, withFlagDefaults } from '../../../src/commands/swarm/new-swarm.ts'
+import { admitOnly } from '../../../src/cli/swarm/init.ts'
 import { scriptProtocol } from '../../../src/daemon/learner/script-facts.ts'
 import type { Milliseconds, PeerId, Step } from '../../../src/messaging/mesh.ts'
 import type { Learner, ScriptModel } from '../../../src/model/learner.ts'
 import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
-import { type ResolvedSwarm, resolveSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
+import type { LearnRule } from '../../../src/settings/choices.ts'
+import { newSwarm, withFlagDefaults } from '../../../src/settings/init/new-swarm.ts'
+import { type ResolvedSwarm, resolveSwarm } from '../../../src/settings/swarm-file/resolve-swarm.ts'
 import { seededRandom } from '../../../src/util/prng.ts'
 
 export const minute: Milliseconds = 60_000

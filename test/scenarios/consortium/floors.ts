@@ -1,9 +1,9 @@
 /** Watches the rounds that honest daemons reserve on their disks. A restart may skip them, so none may lie ahead. */
 import assert from 'node:assert/strict'
+import type { Reservation } from '../../../src/daemon/state/reservation.ts'
+import { parseJson } from '../../../src/daemon/state/stored-file.ts'
 import type { Step } from '../../../src/messaging/mesh.ts'
-import type { Reservation } from '../../../src/state/reservation.ts'
-import { parseJson } from '../../../src/state/stored-file.ts'
-import type { ResolvedSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
+import type { ResolvedSwarm } from '../../../src/settings/swarm-file/resolve-swarm.ts'
 import type { VirtualSwarm } from '../../virtual/swarm.ts'
 import { sitesWith } from './consortium.ts'
 import type { RunLog } from './run-log.ts'

@@ -1,8 +1,8 @@
 /** What an observer of all sites sees of a run. The claims are checked against it, and the attackers read it. */
 import type { StepReport } from '../../../src/agreement/step-report.ts'
-import type { RecordFindings } from '../../../src/commands/verify/check-record.ts'
 import type { Clock, Milliseconds, PeerId, Step, Tag } from '../../../src/messaging/mesh.ts'
 import { formatTag } from '../../../src/messaging/tag.ts'
+import type { RecordFindings } from '../../../src/results/record/check-record.ts'
 import { type Accident, type Consortium, sitesWith } from './consortium.ts'
 import type { Timetable } from './timetable.ts'
 

@@ -1,10 +1,10 @@
 /** The deadlines of a consortium, as an observer computes them from its settings. */
 
-import { roundTimes } from '../../../src/local-steps/commitments/round-times.ts'
 import type { Milliseconds, Step, Tag } from '../../../src/messaging/mesh.ts'
+import { trainingLimitMs, type WaitTimes } from '../../../src/messaging/waiting/wait-times.ts'
+import { roundTimes } from '../../../src/protocols/local-steps/commitments/round-times.ts'
 import { agreedStatePhases } from '../../../src/protocols/parse-optimiser.ts'
-import type { ResolvedSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
-import { trainingLimitMs, type WaitTimes } from '../../../src/waiting/wait-times.ts'
+import type { ResolvedSwarm } from '../../../src/settings/swarm-file/resolve-swarm.ts'
 import type { Consortium } from './consortium.ts'
 
 /** The longest latency that a search draws. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import type { RehearsalReport } from '../../../src/commands/rehearsal/report.ts'
+import type { RehearsalReport } from '../../../src/lab/rehearsal/report.ts'
 import { MedoidProcess, temporaryDirectory } from './daemons.ts'
 
 test('Ctrl-C ends the demo and every process of it', async () => {

@@ -3,7 +3,7 @@ import { readdir, readFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import type { RehearsalReport } from '../../../src/commands/rehearsal/report.ts'
+import type { RehearsalReport } from '../../../src/lab/rehearsal/report.ts'
 import { MedoidProcess, temporaryDirectory } from './daemons.ts'
 
 test('the demo trains as separate processes, reports each of them, and leaves nothing behind', async () => {

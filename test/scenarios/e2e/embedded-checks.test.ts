@@ -4,8 +4,8 @@ import { existsSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { writeOptions } from '../../../src/daemon/state/stored-options.ts'
 import { type DaemonOptions, type DaemonWarning, readSwarmFile, runDaemon } from '../../../src/index.ts'
-import { writeOptions } from '../../../src/state/stored-options.ts'
 import { initScriptFile, temporaryDirectory } from './daemons.ts'
 
 const listen = ['/ip4/127.0.0.1/tcp/0']

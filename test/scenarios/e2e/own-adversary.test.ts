@@ -5,10 +5,10 @@ import { fileURLToPath } from 'node:url'
 import { script } from '../../../examples/own-adversary.ts'
 import { ownAdversary } from '../../../src/attack/own-attack.ts'
 import { parseRule } from '../../../src/gar/pipeline.ts'
+import { runSimulatedSwarm } from '../../../src/lab/runs/simulated-swarm.ts'
+import { memberName } from '../../../src/lab/simulator/world.ts'
 import type { PeerId } from '../../../src/messaging/mesh.ts'
 import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
-import { runSimulatedSwarm } from '../../../src/research/runs/simulated-swarm.ts'
-import { memberName } from '../../../src/research/simulator/world.ts'
 import { readReport, startSwarm } from './daemons.ts'
 
 const file = fileURLToPath(new URL('../../../examples/own-adversary.ts', import.meta.url))

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import type { RehearsalReport } from '../../../src/commands/rehearsal/report.ts'
+import type { RehearsalReport } from '../../../src/lab/rehearsal/report.ts'
 import { initScriptFile, MedoidProcess, readReport, startSwarm, temporaryDirectory } from './daemons.ts'
 
 const steps = 4

@@ -7,8 +7,8 @@ import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { parseProtocol } from '../../../src/protocols/protocol-table.ts'
-import { resolveUncheckedSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
-import { readSwarmFile } from '../../../src/swarm-file/swarm-file.ts'
+import { resolveUncheckedSwarm } from '../../../src/settings/swarm-file/resolve-swarm.ts'
+import { readSwarmFile } from '../../../src/settings/swarm-file/swarm-file.ts'
 import { MedoidProcess, startSwarm, temporaryDirectory, waitForStatus } from './daemons.ts'
 
 const coverageDirectory = await temporaryDirectory()

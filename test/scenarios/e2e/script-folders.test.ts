@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { readJournal } from '../../../src/research/results.ts'
+import { readJournal } from '../../../src/lab/results.ts'
 import { quoteWord } from '../../../src/util/shell-command.ts'
 import { MedoidProcess, temporaryDirectory } from './daemons.ts'
 

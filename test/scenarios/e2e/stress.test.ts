@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { appendFile, mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import type { Summary } from '../../../src/commands/stress/summary.ts'
+import type { Summary } from '../../../src/lab/stress/summary.ts'
 import { MedoidProcess, temporaryDirectory } from './daemons.ts'
 
 /** Site k adds k in each round. The founder is the largest site. */

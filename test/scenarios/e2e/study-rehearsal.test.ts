@@ -4,9 +4,9 @@ import { existsSync } from 'node:fs'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import type { StudyResults } from '../../../src/dashboard/study/results.ts'
+import type { StudyResults } from '../../../src/results/dashboard/study/results.ts'
 import { setFlags } from '../../harness/medoid-process.ts'
-import { startBrowser } from '../../unit/dashboard/browser.ts'
+import { startBrowser } from '../../unit/results/dashboard/browser.ts'
 import { MedoidProcess, temporaryDirectory } from './daemons.ts'
 
 /** A site's loss is the number in its data. */

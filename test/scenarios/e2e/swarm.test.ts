@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { stat } from 'node:fs/promises'
 import { test } from 'node:test'
+import { keyPath } from '../../../src/daemon/state/key-place.ts'
 import { modelShape, readModel } from '../../../src/model/files/model-file.ts'
-import { keyPath } from '../../../src/state/key-place.ts'
 import { onLoopback } from '../../harness/medoid-process.ts'
 import { MedoidProcess, readReport, startSwarm, waitForStatus } from './daemons.ts'
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { after, type TestContext } from 'node:test'
 import type { BrowserContextOptions, Page } from 'playwright-core'
-import { startBrowser } from '../../unit/dashboard/browser.ts'
+import { startBrowser } from '../../unit/results/dashboard/browser.ts'
 
 export const address = /http:\/\/127\.0\.0\.1:\d+\/[0-9a-f]{32}\//
 

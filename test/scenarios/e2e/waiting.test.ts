@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { describeActivity } from '../../../src/commands/shared/progress-line.ts'
+import { describeActivity } from '../../../src/results/dashboard/progress-line.ts'
 import { readReport, startSwarm, waitForStatus } from './daemons.ts'
 
 const script = (...words: readonly (string | number)[]) => [

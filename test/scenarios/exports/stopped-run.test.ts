@@ -5,13 +5,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { makeFirstModel } from '../../../src/daemon/learner/first-model.ts'
-import { withUnrecordedDefaults } from '../../../src/state/stored-defaults.ts'
-import { withEditionOf } from '../../../src/swarm-file/stored-description.ts'
+import { withUnrecordedDefaults } from '../../../src/daemon/state/stored-defaults.ts'
+import { withEditionOf } from '../../../src/settings/swarm-file/stored-description.ts'
 import {
   decodeSwarmDescription,
   formatSwarmDescription,
   readSwarmFile,
-} from '../../../src/swarm-file/swarm-file.ts'
+} from '../../../src/settings/swarm-file/swarm-file.ts'
 
 async function copyOfRun(t: TestContext): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'medoid-exports-'))

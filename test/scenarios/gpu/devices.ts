@@ -1,5 +1,5 @@
 /** Tells from a daemon's report whether it has computed on a GPU. */
-import type { DaemonReport } from '../../../src/status/status.ts'
+import type { DaemonReport } from '../../../src/results/status/status.ts'
 
 type Report = Pick<DaemonReport, 'backend' | 'gpu' | 'scriptDevice'>
 

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { decodeSafetensors } from '../../../src/model/files/safetensors.ts'
-import type { DaemonReport } from '../../../src/status/status.ts'
+import type { DaemonReport } from '../../../src/results/status/status.ts'
 import { builtCli, killAll, Medoid, onLoopback } from '../../harness/medoid-process.ts'
 
 const members = 5

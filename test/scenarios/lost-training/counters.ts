@@ -1,6 +1,6 @@
 /** Weights that count the rounds of training behind a model. Each round adds its speed to each of them. */
 
-/** For each encoding of updates (src/local-steps/README.md), a number of counters that selects it. */
+/** For each encoding of updates (src/protocols/local-steps/README.md), a number of counters that selects it. */
 export const counterLengths = { exact: 512, quantised: 10_240, 'larger scales': 131_072 }
 export type Encoding = keyof typeof counterLengths
 

@@ -1,7 +1,7 @@
 /** How far a round moves a counter of speed 1. A server optimiser changes that, and with it what one lost round costs. */
 
-import { nesterovCoefficients } from '../../../src/local-steps/optimiser/schedule.ts'
-import type { ResolvedSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
+import { nesterovCoefficients } from '../../../src/protocols/local-steps/optimiser/schedule.ts'
+import type { ResolvedSwarm } from '../../../src/settings/swarm-file/resolve-swarm.ts'
 
 export type RoundLength = (round: number) => number
 

@@ -4,9 +4,9 @@ import { once } from 'node:events'
 import { copyFileSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
 import { basename, join } from 'node:path'
+import { keyPath } from '../../../src/daemon/state/key-place.ts'
 import { readIdentity } from '../../../src/peer/identity.ts'
 import { placesOf } from '../../../src/privacy/bookmarks.ts'
-import { keyPath } from '../../../src/state/key-place.ts'
 import { setFlags } from '../../harness/medoid-process.ts'
 import {
   folderOf,

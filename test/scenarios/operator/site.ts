@@ -2,7 +2,7 @@
 import { copyFileSync, existsSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import fc from 'fast-check'
-import type { DaemonReport } from '../../../src/status/status.ts'
+import type { DaemonReport } from '../../../src/results/status/status.ts'
 import type { Medoid } from '../../harness/medoid-process.ts'
 import { folderOf } from '../../releases/releases.ts'
 import { readJson, readModel, readText } from './files.ts'

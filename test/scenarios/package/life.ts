@@ -18,7 +18,7 @@ const invitation = /up (--join \S+ --swarm-id \S+)/
 
 /**
  * How far the weight has moved after some of ten rounds, by the formula for Nesterov momentum in
- * src/local-steps/README.md. Each script adds 1. A longer run has the same first two rounds.
+ * src/protocols/local-steps/README.md. Each script adds 1. A longer run has the same first two rounds.
  */
 const gainAfter = { 2: 2.25, 6: 7.888, 10: 11.302 }
 

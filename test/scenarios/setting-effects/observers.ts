@@ -1,11 +1,10 @@
 /** What daemons and their scripts receive or do under given settings. No observer reads a setting itself. */
 import { setTimeout } from 'node:timers/promises'
-import { newSwarm } from '../../../src/commands/swarm/new-swarm.ts'
 import { checkLearner } from '../../../src/daemon/learner/open-learner.ts'
 import { scriptFacts } from '../../../src/daemon/learner/script-facts.ts'
 import { checkScriptStatistics } from '../../../src/daemon/start/script-fit.ts'
-import { roundTimes } from '../../../src/local-steps/commitments/round-times.ts'
 import { formatTag } from '../../../src/messaging/tag.ts'
+import { trainingLimitMs } from '../../../src/messaging/waiting/wait-times.ts'
 import { layoutOf } from '../../../src/model/flatten.ts'
 import {
   type ExternalLearner,
@@ -18,11 +17,12 @@ import { scriptEnvironment } from '../../../src/model/trainer/script-environment
 import type { Trainer } from '../../../src/model/trainer/trainer.ts'
 import { newIdentity } from '../../../src/peer/identity.ts'
 import { memberCount } from '../../../src/peer/membership/roster.ts'
+import { roundTimes } from '../../../src/protocols/local-steps/commitments/round-times.ts'
 import { runOptions, scheduleOf } from '../../../src/protocols/run-options.ts'
-import { privacyTarget, withoutNoise } from '../../../src/swarm-file/private-swarm.ts'
-import type { ResolvedSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
+import { newSwarm } from '../../../src/settings/init/new-swarm.ts'
+import { privacyTarget, withoutNoise } from '../../../src/settings/swarm-file/private-swarm.ts'
+import type { ResolvedSwarm } from '../../../src/settings/swarm-file/resolve-swarm.ts'
 import type { CodedError } from '../../../src/util/coded-error.ts'
-import { trainingLimitMs } from '../../../src/waiting/wait-times.ts'
 import { simulateDaemons } from '../../virtual/swarm.ts'
 
 /** Takes assignments as for `--set`, in which M0, M1 and so on stand for the members' ids. */

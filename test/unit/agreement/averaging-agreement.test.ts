@@ -7,13 +7,13 @@ import { averagingAgreement } from '../../../src/agreement/averaging-agreement.t
 import { type FaultModel, provenContraction } from '../../../src/agreement/contraction.ts'
 import { parseRule } from '../../../src/gar/pipeline.ts'
 import { ranges } from '../../../src/gar/spread.ts'
+import { uniform } from '../../../src/lab/simulator/links.ts'
+import { simulate } from '../../../src/lab/simulator/world.ts'
 import { f32 } from '../../../src/messaging/codec.ts'
 import { Attendance } from '../../../src/messaging/deadlines/attendance.ts'
 import type { Mesh, Tag } from '../../../src/messaging/mesh.ts'
-import { uniform } from '../../../src/research/simulator/links.ts'
-import { simulate } from '../../../src/research/simulator/world.ts'
 import { type Random, seededRandom } from '../../../src/util/prng.ts'
-import { seeded, seedsUpTo, unwatched } from '../research/simulator/seeded.ts'
+import { seeded, seedsUpTo, unwatched } from '../lab/simulator/seeded.ts'
 
 const d = 6
 const trmean = parseRule('trmean')

@@ -12,20 +12,15 @@
 import { encodeMemberSet } from '../../../src/agreement/member-set.ts'
 import { digestOf, reliableBroadcast } from '../../../src/agreement/reliable-broadcast.ts'
 import { witnessedExchange } from '../../../src/agreement/witnessed-exchange.ts'
+import type { Latency } from '../../../src/lab/simulator/links.ts'
+import { memberName, type SimOptions, type SimWorld, simulate } from '../../../src/lab/simulator/world.ts'
 import { f32 } from '../../../src/messaging/codec.ts'
 import type { Mesh, PeerId, Tag } from '../../../src/messaging/mesh.ts'
 import { describeLearn } from '../../../src/protocols/learn-row.ts'
-import type { Latency } from '../../../src/research/simulator/links.ts'
-import {
-  memberName,
-  type SimOptions,
-  type SimWorld,
-  simulate,
-} from '../../../src/research/simulator/world.ts'
 import { isCodedError } from '../../../src/util/coded-error.ts'
 import { fromHex } from '../../../src/util/digest.ts'
 import { type Random, seededRandom } from '../../../src/util/prng.ts'
-import { unwatched } from '../research/simulator/seeded.ts'
+import { unwatched } from '../lab/simulator/seeded.ts'
 
 export interface Size {
   readonly n: number

@@ -7,7 +7,7 @@ import { test } from 'node:test'
 import fc from 'fast-check'
 import { trimmedMeanFactor } from '../../../src/agreement/contraction.ts'
 import { parseAgreementRule } from '../../../src/agreement/rule.ts'
-import { seedsIn } from '../research/simulator/seeded.ts'
+import { seedsIn } from '../lab/simulator/seeded.ts'
 import { type Row, rows, worstOf } from './contraction-search.ts'
 
 const [seed = 1] = seedsIn(process.env, [1])

@@ -5,7 +5,7 @@ import type { FaultModel } from '../../../src/agreement/contraction.ts'
 import { assessLearn } from '../../../src/agreement/guard.ts'
 import { parseAgreementRule } from '../../../src/agreement/rule.ts'
 import { seededRandom } from '../../../src/util/prng.ts'
-import { seedsIn } from '../research/simulator/seeded.ts'
+import { seedsIn } from '../lab/simulator/seeded.ts'
 import { worstDrift } from './drift-search.ts'
 
 const [seed = 1] = seedsIn(process.env, [1])

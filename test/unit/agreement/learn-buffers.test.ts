@@ -5,11 +5,11 @@ import { averagingAgreement } from '../../../src/agreement/averaging-agreement.t
 import { combineBuffersApart } from '../../../src/agreement/combine-buffers.ts'
 import { combineOnThisThread, parseAgreementRule } from '../../../src/agreement/rule.ts'
 import type { AgreementReport, StepReport } from '../../../src/agreement/step-report.ts'
+import { simulate } from '../../../src/lab/simulator/world.ts'
 import { f32 } from '../../../src/messaging/codec.ts'
 import type { Mesh } from '../../../src/messaging/mesh.ts'
 import { type Learner, wrapLearner } from '../../../src/model/learner.ts'
 import { describeLearn } from '../../../src/protocols/learn-row.ts'
-import { simulate } from '../../../src/research/simulator/world.ts'
 import { declareFrozen } from '../../../src/util/typed-array.ts'
 import { dimension, learnTogether, type SwarmOptions } from './learn-swarm.ts'
 

@@ -4,15 +4,15 @@ import type { AgreementWait } from '../../../src/agreement/averaging-agreement.t
 import { type LearnOptions, learn } from '../../../src/agreement/learn.ts'
 import { parseAgreementRule } from '../../../src/agreement/rule.ts'
 import type { StepReport } from '../../../src/agreement/step-report.ts'
+import { uniform } from '../../../src/lab/simulator/links.ts'
+import { memberName, type SimWorld, simulate } from '../../../src/lab/simulator/world.ts'
 import { Attendance } from '../../../src/messaging/deadlines/attendance.ts'
 import type { Mesh } from '../../../src/messaging/mesh.ts'
 import type { Learner } from '../../../src/model/learner.ts'
 import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
 import { describeLearn } from '../../../src/protocols/learn-row.ts'
-import { uniform } from '../../../src/research/simulator/links.ts'
-import { memberName, type SimWorld, simulate } from '../../../src/research/simulator/world.ts'
 import { seededRandom } from '../../../src/util/prng.ts'
-import { unwatched } from '../research/simulator/seeded.ts'
+import { unwatched } from '../lab/simulator/seeded.ts'
 
 export const dimension = 6
 const never = new AbortController().signal

@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { boxDiagonal, diameter } from '../../../src/gar/spread.ts'
 import { f32 } from '../../../src/messaging/codec.ts'
 import type { Mesh } from '../../../src/messaging/mesh.ts'
-import { seeded, seedsUpTo } from '../research/simulator/seeded.ts'
+import { seeded, seedsUpTo } from '../lab/simulator/seeded.ts'
 import { dimension, type Learned, learnTogether, type SwarmOptions } from './learn-swarm.ts'
 
 const base: SwarmOptions = { n: 4, f: 1, seed: 7, steps: 9 }

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { measuringStepOf } from '../../../src/agreement/measuring-round.ts'
 import { parseAttack } from '../../../src/attack/parse-attack.ts'
-import { newSwarm, withFlagDefaults } from '../../../src/commands/swarm/new-swarm.ts'
+import { runSimulatedSwarm } from '../../../src/lab/runs/simulated-swarm.ts'
+import { simulationOptions } from '../../../src/lab/runs/simulation-options.ts'
 import { layoutOf } from '../../../src/model/flatten.ts'
 import type { Learner } from '../../../src/model/learner.ts'
 import { withMomentum } from '../../../src/model/training/momentum.ts'
-import { runSimulatedSwarm } from '../../../src/research/runs/simulated-swarm.ts'
-import { simulationOptions } from '../../../src/research/runs/simulation-options.ts'
 import { resolvePlan } from '../../../src/settings/agreement.ts'
+import { newSwarm, withFlagDefaults } from '../../../src/settings/init/new-swarm.ts'
 
 const layoutWith = (buffer: string) =>
   layoutOf(['norm.weight', 'norm.bias', buffer].map((name) => ({ name, shape: [1] })))

@@ -1,14 +1,14 @@
 /** Five sites classify texts by logistic regression under `init --script --learn`. Each site has its own words. */
 import type { Attack } from '../../../src/attack/parse-attack.ts'
-import type { LearnRule } from '../../../src/commands/shared/choices.ts'
-import { newSwarm, withFlagDefaults } from '../../../src/commands/swarm/new-swarm.ts'
+import { runSimulatedSwarm } from '../../../src/lab/runs/simulated-swarm.ts'
+import { simulationOptions } from '../../../src/lab/runs/simulation-options.ts'
 import { type Learner, wrapLearner } from '../../../src/model/learner.ts'
 import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
 import type { Protocol } from '../../../src/protocols/protocol.ts'
-import { runSimulatedSwarm } from '../../../src/research/runs/simulated-swarm.ts'
-import { simulationOptions } from '../../../src/research/runs/simulation-options.ts'
-import { chooseTables } from '../../../src/swarm-file/choose-tables.ts'
-import { resolveSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
+import type { LearnRule } from '../../../src/settings/choices.ts'
+import { newSwarm, withFlagDefaults } from '../../../src/settings/init/new-swarm.ts'
+import { chooseTables } from '../../../src/settings/swarm-file/choose-tables.ts'
+import { resolveSwarm } from '../../../src/settings/swarm-file/resolve-swarm.ts'
 import { seededRandom } from '../../../src/util/prng.ts'
 
 const sites = [0, 1, 2, 3, 4]

@@ -9,12 +9,12 @@ import {
   reliableBroadcast,
   thresholdsFor,
 } from '../../../src/agreement/reliable-broadcast.ts'
+import { uniform } from '../../../src/lab/simulator/links.ts'
+import { memberName, simulate } from '../../../src/lab/simulator/world.ts'
 import { f32 } from '../../../src/messaging/codec.ts'
 import type { Mesh, PeerId, Tag } from '../../../src/messaging/mesh.ts'
 import { describeLearn } from '../../../src/protocols/learn-row.ts'
-import { uniform } from '../../../src/research/simulator/links.ts'
-import { memberName, simulate } from '../../../src/research/simulator/world.ts'
-import { type Seeded, seeded, seedsUpTo } from '../research/simulator/seeded.ts'
+import { type Seeded, seeded, seedsUpTo } from '../lab/simulator/seeded.ts'
 import { adversaries, broadcastFault, broadcastSchedule, type Size, tag } from './broadcast-schedules.ts'
 
 const codec = f32(1)

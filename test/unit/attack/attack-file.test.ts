@@ -7,9 +7,9 @@ import { after, test } from 'node:test'
 import { ownAttack } from '../../../src/attack/own-attack.ts'
 import { type Attack, parseAttack } from '../../../src/attack/parse-attack.ts'
 import { parseRule } from '../../../src/gar/pipeline.ts'
+import { runSimulatedSwarm, type SimulatedSwarmOptions } from '../../../src/lab/runs/simulated-swarm.ts'
 import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
 import { parseProtocol } from '../../../src/protocols/protocol-table.ts'
-import { runSimulatedSwarm, type SimulatedSwarmOptions } from '../../../src/research/runs/simulated-swarm.ts'
 import { readScriptFile } from '../../../src/settings/script-file.ts'
 
 const directory = await mkdtemp(join(tmpdir(), 'medoid attacks '))

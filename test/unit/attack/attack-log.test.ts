@@ -5,10 +5,10 @@ import { describeCounts } from '../../../src/attack/attack-log.ts'
 import { ownAdversary, ownAttack } from '../../../src/attack/own-attack.ts'
 import type { Attack } from '../../../src/attack/parse-attack.ts'
 import { parseRule } from '../../../src/gar/pipeline.ts'
+import type { AttackerResult } from '../../../src/lab/results.ts'
+import { runSimulatedSwarm } from '../../../src/lab/runs/simulated-swarm.ts'
 import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
 import { parseProtocol } from '../../../src/protocols/protocol-table.ts'
-import type { AttackerResult } from '../../../src/research/results.ts'
-import { runSimulatedSwarm } from '../../../src/research/runs/simulated-swarm.ts'
 
 async function countsOf(attack: Attack, protocol = 'learn'): Promise<AttackerResult> {
   const { attackers: [attacker] = [] } = await runSimulatedSwarm({

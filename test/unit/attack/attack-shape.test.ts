@@ -9,8 +9,8 @@ import { ownAdversary, ownAttack } from '../../../src/attack/own-attack.ts'
 import { type Attack, parseAttack } from '../../../src/attack/parse-attack.ts'
 import type { Script } from '../../../src/attack/script.ts'
 import type { AttackView, VectorAttack } from '../../../src/attack/vector-attack.ts'
-import { runArm } from '../../../src/research/runs/run-arm.ts'
-import { defineScenario } from '../../../src/research/scenarios/scenario.ts'
+import { runArm } from '../../../src/lab/runs/run-arm.ts'
+import { defineScenario } from '../../../src/lab/scenarios/scenario.ts'
 import { readScriptFile } from '../../../src/settings/script-file.ts'
 
 const forge: VectorAttack = ({ own }) => own.map((x) => -10 * x)

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ownAttack } from '../../../src/attack/own-attack.ts'
-import { runArm } from '../../../src/research/runs/run-arm.ts'
-import { checkScenario } from '../../../src/research/scenarios/scenario.ts'
+import { runArm } from '../../../src/lab/runs/run-arm.ts'
+import { checkScenario } from '../../../src/lab/scenarios/scenario.ts'
 
 const steps = 3
 

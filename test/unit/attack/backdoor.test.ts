@@ -8,10 +8,10 @@ import { parseAttack } from '../../../src/attack/parse-attack.ts'
 import { mnistDirectory } from '../../../src/data/mnist.ts'
 import { backdoorTarget } from '../../../src/data/sampling/poison.ts'
 import { parseRule } from '../../../src/gar/pipeline.ts'
+import { runSimulatedSwarm } from '../../../src/lab/runs/simulated-swarm.ts'
 import { createLearner } from '../../../src/model/create/create-learner.ts'
 import type { LocalLearner } from '../../../src/model/learner-options.ts'
 import { measureBackdoor } from '../../../src/model/use/backdoor-success.ts'
-import { runSimulatedSwarm } from '../../../src/research/runs/simulated-swarm.ts'
 
 const n = 5
 const average = parseRule('average')

@@ -3,7 +3,7 @@
  * same attackers send their honest vectors. 16 honest members and 4 attackers make one exchange of 100 coordinates,
  * under five seeds.
  *
- * `harm.test.ts` tests attacks on how messages are sent, `backdoor.test.ts` and `test/unit/research/label-flip.test.ts` those
+ * `harm.test.ts` tests attacks on how messages are sent, `backdoor.test.ts` and `test/unit/lab/label-flip.test.ts` those
  * on data.
  */
 import assert from 'node:assert/strict'
@@ -12,7 +12,7 @@ import { attackTable } from '../../../src/attack/attack-table.ts'
 import { parseAttack } from '../../../src/attack/parse-attack.ts'
 import { meanVector } from '../../../src/attack/vector-attack.ts'
 import { seededRandom } from '../../../src/util/prng.ts'
-import { seedsUpTo } from '../research/simulator/seeded.ts'
+import { seedsUpTo } from '../lab/simulator/seeded.ts'
 import { gradients, plainAverage, sightOf } from './helpers.ts'
 
 const [n, attackers, d] = [20, 4, 100]

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { attackTable } from '../../../src/attack/attack-table.ts'
 import { parseAttack } from '../../../src/attack/parse-attack.ts'
-import { type ArmResult, runArm } from '../../../src/research/runs/run-arm.ts'
-import { defineScenario } from '../../../src/research/scenarios/scenario.ts'
+import { type ArmResult, runArm } from '../../../src/lab/runs/run-arm.ts'
+import { defineScenario } from '../../../src/lab/scenarios/scenario.ts'
 import { lazy } from '../../../src/util/lazy.ts'
 
 const steps = 12

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { forgingScript } from '../../../src/attack/forging-script.ts'
 import { runScript } from '../../../src/attack/script.ts'
 import { reverseMean } from '../../../src/attack/simple-attacks.ts'
-import { seeded } from '../research/simulator/seeded.ts'
-import { note, receive, swarm } from '../research/simulator/small-swarm.ts'
+import { seeded } from '../lab/simulator/seeded.ts'
+import { note, receive, swarm } from '../lab/simulator/small-swarm.ts'
 import { plainAverage } from './helpers.ts'
 
 seeded('attackers that forge vectors follow the protocol in everything else', async ({ seed, watch }) => {

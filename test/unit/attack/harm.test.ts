@@ -7,11 +7,11 @@ import assert from 'node:assert/strict'
 import { attackTable } from '../../../src/attack/attack-table.ts'
 import { parseAttack } from '../../../src/attack/parse-attack.ts'
 import { parseRule } from '../../../src/gar/pipeline.ts'
+import { runSimulatedSwarm } from '../../../src/lab/runs/simulated-swarm.ts'
 import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
-import { runSimulatedSwarm } from '../../../src/research/runs/simulated-swarm.ts'
 import { isCodedError } from '../../../src/util/coded-error.ts'
 import { seededRandom } from '../../../src/util/prng.ts'
-import { seeded, seedsUpTo } from '../research/simulator/seeded.ts'
+import { seeded, seedsUpTo } from '../lab/simulator/seeded.ts'
 
 const [n, steps, dimension] = [7, 12, 10]
 const attackers = [5, 6]

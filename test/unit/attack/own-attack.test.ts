@@ -4,10 +4,10 @@ import { ownAdversary, ownAttack } from '../../../src/attack/own-attack.ts'
 import { runScript, type Script } from '../../../src/attack/script.ts'
 import { meanVector } from '../../../src/attack/vector-attack.ts'
 import { parseRule } from '../../../src/gar/pipeline.ts'
+import { runSimulatedSwarm, type SimulatedSwarmOptions } from '../../../src/lab/runs/simulated-swarm.ts'
 import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
 import { parseProtocol } from '../../../src/protocols/protocol-table.ts'
-import { runSimulatedSwarm, type SimulatedSwarmOptions } from '../../../src/research/runs/simulated-swarm.ts'
-import { swarm } from '../research/simulator/small-swarm.ts'
+import { swarm } from '../lab/simulator/small-swarm.ts'
 
 test('an own attack receives the honest vectors, and harms plain averaging like a built-in attack', async () => {
   const attack = ownAttack('opposite', ({ honest }) => Float32Array.from(meanVector(honest), (x) => -2 * x))

@@ -6,8 +6,8 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { describeCounts } from '../../../src/attack/attack-log.ts'
 import { parseAttack } from '../../../src/attack/parse-attack.ts'
-import { runArm } from '../../../src/research/runs/run-arm.ts'
-import { armSchema } from '../../../src/research/scenarios/scenario-schema.ts'
+import { runArm } from '../../../src/lab/runs/run-arm.ts'
+import { armSchema } from '../../../src/lab/scenarios/scenario-schema.ts'
 import { seededRandom } from '../../../src/util/prng.ts'
 
 const directory = await mkdtemp(join(tmpdir(), 'medoid-poisoning-'))

@@ -8,14 +8,14 @@ import {
   runScript,
   type Script,
 } from '../../../src/attack/script.ts'
+import { wiretap } from '../../../src/lab/simulator/wiretap.ts'
+import { type ReportedFault, type SimWorld, simulate } from '../../../src/lab/simulator/world.ts'
 import { f32 } from '../../../src/messaging/codec.ts'
 import { Attendance } from '../../../src/messaging/deadlines/attendance.ts'
 import { exchange } from '../../../src/messaging/exchange.ts'
 import type { Mesh, PeerId, Tag } from '../../../src/messaging/mesh.ts'
-import { wiretap } from '../../../src/research/simulator/wiretap.ts'
-import { type ReportedFault, type SimWorld, simulate } from '../../../src/research/simulator/world.ts'
-import { type Seeded, seeded, seedsUpTo } from '../research/simulator/seeded.ts'
-import { note, swarm } from '../research/simulator/small-swarm.ts'
+import { type Seeded, seeded, seedsUpTo } from '../lab/simulator/seeded.ts'
+import { note, swarm } from '../lab/simulator/small-swarm.ts'
 
 const honest: readonly PeerId[] = ['p000', 'p001', 'p002']
 const steps = 6

@@ -1,13 +1,13 @@
 /** What three honest members receive from an attacker, in the simulator. */
 import assert from 'node:assert/strict'
 import { parseAttack } from '../../../src/attack/parse-attack.ts'
+import { uniform } from '../../../src/lab/simulator/links.ts'
+import { simulate } from '../../../src/lab/simulator/world.ts'
 import { f32 } from '../../../src/messaging/codec.ts'
 import { Attendance } from '../../../src/messaging/deadlines/attendance.ts'
 import { exchange } from '../../../src/messaging/exchange.ts'
 import type { Mesh } from '../../../src/messaging/mesh.ts'
-import { uniform } from '../../../src/research/simulator/links.ts'
-import { simulate } from '../../../src/research/simulator/world.ts'
-import { type Seeded, seeded } from '../research/simulator/seeded.ts'
+import { type Seeded, seeded } from '../lab/simulator/seeded.ts'
 import { plainAverage } from './helpers.ts'
 
 const n = 4

@@ -1,8 +1,8 @@
 /** The harm of the adaptive attacks on a small task with label skew, with and without commitments. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { runArm } from '../../../src/research/runs/run-arm.ts'
-import { defineScenario } from '../../../src/research/scenarios/scenario.ts'
+import { runArm } from '../../../src/lab/runs/run-arm.ts'
+import { defineScenario } from '../../../src/lab/scenarios/scenario.ts'
 
 async function simulateAccuracy(attack: string, commitReveal: boolean): Promise<number> {
   const [arm] = defineScenario({

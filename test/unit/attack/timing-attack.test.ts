@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type Attack, parseAttack } from '../../../src/attack/parse-attack.ts'
-import { sendersIn } from '../../../src/local-steps/commitments/commitment-messages.ts'
+import { runSimulatedSwarm, type SimulatedSwarmOptions } from '../../../src/lab/runs/simulated-swarm.ts'
+import { simulationOptions } from '../../../src/lab/runs/simulation-options.ts'
+import { memberName } from '../../../src/lab/simulator/world.ts'
 import type { Mesh, PeerId } from '../../../src/messaging/mesh.ts'
 import { wrapMesh } from '../../../src/messaging/wrap-mesh.ts'
 import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
-import { runSimulatedSwarm, type SimulatedSwarmOptions } from '../../../src/research/runs/simulated-swarm.ts'
-import { simulationOptions } from '../../../src/research/runs/simulation-options.ts'
-import { memberName } from '../../../src/research/simulator/world.ts'
+import { sendersIn } from '../../../src/protocols/local-steps/commitments/commitment-messages.ts'
 import { initSwarm } from '../../harness/init-swarm.ts'
 
 const [n, f, steps] = [7, 2, 6]

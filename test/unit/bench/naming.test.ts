@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { replayFindings } from '../../../bench/robustness/naming/replay.ts'
-import { memberName } from '../../../src/research/simulator/world.ts'
+import { memberName } from '../../../src/lab/simulator/world.ts'
 
 test("recorded rounds give the daemon's findings", () => {
   const received = [0, 1, 2, 3].map((site) => memberName(site, 4))

@@ -12,7 +12,7 @@ import { doubtsAbout, summarise } from '../../../bench/robustness/summary.ts'
 import { formatTables } from '../../../bench/robustness/tables.ts'
 import type { Task } from '../../../bench/robustness/task.ts'
 import { tasks } from '../../../bench/robustness/tasks.ts'
-import type { InitSettings } from '../../../src/commands/swarm/init-settings.ts'
+import type { InitSettings } from '../../../src/lab/sweeps/init-settings.ts'
 import { seededRandom } from '../../../src/util/prng.ts'
 
 async function folderOf(t: TestContext): Promise<string> {

@@ -1,4 +1,4 @@
-// A private script whose records are the canaries of src/commands/audit/canaries.ts. Its argument is a file that lists them.
+// A private script whose records are the canaries of src/lab/audit/canaries.ts. Its argument is a file that lists them.
 import { readFileSync } from 'node:fs'
 import '@tensorflow/tfjs-backend-cpu'
 import * as tf from '@tensorflow/tfjs-core'

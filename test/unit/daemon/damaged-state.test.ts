@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { copyFile, mkdir, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { readMembership } from '../../../src/state/state-directory.ts'
+import { readMembership } from '../../../src/daemon/state/state-directory.ts'
 import { assertNobodyBlamed, founding, LocalSwarm } from './local-swarm.ts'
 
 test('a member comes back from every damage to its directory, and never equivocates', async (t) => {

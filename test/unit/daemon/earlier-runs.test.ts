@@ -3,12 +3,12 @@ import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { readEarlierRuns } from '../../../src/daemon/run/earlier-runs.ts'
+import { writeMembership } from '../../../src/daemon/state/state-directory.ts'
 import { newIdentity } from '../../../src/peer/identity.ts'
-import { totalsOf } from '../../../src/record/lineage.ts'
-import { writeMembership } from '../../../src/state/state-directory.ts'
-import type { SwarmSettings } from '../../../src/swarm-file/swarm-schema.ts'
+import { totalsOf } from '../../../src/results/record/lineage.ts'
+import type { SwarmSettings } from '../../../src/settings/swarm-file/swarm-schema.ts'
 import { makeTemporaryDirectory } from '../../../src/util/temporary-directory.ts'
-import { sealedBy, signedRun } from '../record/signed-run.ts'
+import { sealedBy, signedRun } from '../results/record/signed-run.ts'
 
 test('earlier runs are read from the folders of each release, or from the last record alone', async () => {
   await using data = await makeTemporaryDirectory('medoid-runs-')

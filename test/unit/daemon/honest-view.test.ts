@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { parseAttack } from '../../../src/attack/parse-attack.ts'
 import { sharesHonestView, withHonestView } from '../../../src/daemon/learner/honest-view.ts'
+import { simulate } from '../../../src/lab/simulator/world.ts'
 import type { Mesh } from '../../../src/messaging/mesh.ts'
 import { wrapMesh } from '../../../src/messaging/wrap-mesh.ts'
-import { simulate } from '../../../src/research/simulator/world.ts'
 import { scratchFor } from '../../harness/scratch.ts'
 
 test("an attacker's own rule gets its first forged gradient, and its honest model", async () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ModelSaver } from '../../../src/daemon/run/model-saver.ts'
-import { largeModelParameters } from '../../../src/state/model-file-pace.ts'
+import { largeModelParameters } from '../../../src/daemon/state/model-file-pace.ts'
 import { silentLog } from '../../../src/util/log.ts'
 
 test('the last save writes a large model after its checkpoint, however recent the previous file is', async () => {

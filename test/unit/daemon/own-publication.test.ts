@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ownContentOf } from '../../../src/daemon/run/own-publication.ts'
-import { groupScores } from '../../../src/scores/group-scores.ts'
-import type { OwnResults } from '../../../src/scores/own-results.ts'
-import { publishedSizesOf } from '../../../src/scores/score-report.ts'
+import { groupScores } from '../../../src/results/scores/group-scores.ts'
+import type { OwnResults } from '../../../src/results/scores/own-results.ts'
+import { publishedSizesOf } from '../../../src/results/scores/score-report.ts'
 import { seededRandom } from '../../../src/util/prng.ts'
-import { drawSite, planSites } from '../scores/random-consortium.ts'
-import { sampleCases, sumOf } from '../scores/sample-cases.ts'
+import { drawSite, planSites } from '../results/scores/random-consortium.ts'
+import { sampleCases, sumOf } from '../results/scores/sample-cases.ts'
 
 const gainOn = (cases: number) =>
   ({ metric: 'auc', cases, rival: 'alone', global: null, personalised: null }) as const

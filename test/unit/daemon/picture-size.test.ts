@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url'
 import { makeFirstModel } from '../../../src/daemon/learner/first-model.ts'
 import { writeGraph } from '../../../src/model/graph/write.ts'
 import { openModel } from '../../../src/model/training/open-model.ts'
-import { resolveSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
+import { resolveSwarm } from '../../../src/settings/swarm-file/resolve-swarm.ts'
 
 test('a founder is refused if the pictures have another size than the model declares', async (t) => {
   const data = await mkdtemp(join(tmpdir(), 'medoid-size-'))

@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { runDaemon } from '../../../src/daemon/daemon.ts'
 import type { SwarmOrigin } from '../../../src/daemon/membership/find-swarm.ts'
 import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
-import { resolveSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
+import { resolveSwarm } from '../../../src/settings/swarm-file/resolve-swarm.ts'
 import { createLog } from '../../../src/util/log.ts'
 
 const dimension = 8

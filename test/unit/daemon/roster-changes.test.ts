@@ -3,9 +3,9 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { parseAttack } from '../../../src/attack/parse-attack.ts'
-import { exitCodeOf } from '../../../src/commands/shared/exit-codes.ts'
-import { members } from '../../../src/commands/swarm/members.ts'
+import { members } from '../../../src/cli/swarm/members.ts'
 import { newIdentity } from '../../../src/peer/identity.ts'
+import { exitCodeOf } from '../../../src/util/terminal/exit-codes.ts'
 import { assertNobodyBlamed, type LocalPeer, LocalSwarm } from './local-swarm.ts'
 
 /** Runs `medoid members` at a peer. Returns the output, or the exit code and the error. */

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { foundingModel } from '../../../src/commands/swarm/founding-model.ts'
-import { newSwarm } from '../../../src/commands/swarm/new-swarm.ts'
+import { foundingModel } from '../../../src/daemon/launch/founding-model.ts'
 import type { KnownSwarm } from '../../../src/daemon/membership/find-swarm.ts'
 import { checkBeforeStart } from '../../../src/daemon/start/check-settings.ts'
 import { checkScriptFit } from '../../../src/daemon/start/script-fit.ts'
 import { ScriptWarnings } from '../../../src/model/trainer/script-warnings.ts'
 import type { Trainer } from '../../../src/model/trainer/trainer.ts'
 import { parseProtocol } from '../../../src/protocols/protocol-table.ts'
+import { newSwarm } from '../../../src/settings/init/new-swarm.ts'
 import { silentLog } from '../../../src/util/log.ts'
 
 const swarm = newSwarm([])

@@ -1,10 +1,10 @@
 /** The expected deviations are those of the honest members' pooled values. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { newSwarm, withFlagDefaults } from '../../../src/commands/swarm/new-swarm.ts'
 import { type Moments, momentsWithSpread } from '../../../src/data/common/common-moments.ts'
 import { scaleWarnings } from '../../../src/data/common/scale-warnings.ts'
 import { momentsOfSparseColumn } from '../../../src/data/common/sparse-moments.ts'
+import { newSwarm, withFlagDefaults } from '../../../src/settings/init/new-swarm.ts'
 
 function momentsOf(values: readonly number[]): Moments {
   const mean = values.reduce((sum, value) => sum + value) / values.length

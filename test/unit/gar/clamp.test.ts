@@ -9,7 +9,7 @@ import { referenceKernels } from '../../../src/gar/kernels/reference.ts'
 import { ownRule } from '../../../src/gar/own-rule.ts'
 import { parseRule } from '../../../src/gar/pipeline.ts'
 import { ruleTable } from '../../../src/gar/rule-table.ts'
-import { selectWeights } from '../../../src/research/protocols/two-server/selection.ts'
+import { selectWeights } from '../../../src/protocols/papers/two-server/selection.ts'
 import { seededRandom } from '../../../src/util/prng.ts'
 import { bits, everythingFor, normalVectors, numbers, scenesOf, vectorsOf } from './helpers.ts'
 import {

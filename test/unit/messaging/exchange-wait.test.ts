@@ -1,12 +1,12 @@
 /** When an exchange ends or stalls. Member 0 collects from four members, needs three, and messages take no time. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { constant } from '../../../src/lab/simulator/links.ts'
 import { bytes } from '../../../src/messaging/codec.ts'
 import { Patience } from '../../../src/messaging/deadlines/patience.ts'
 import { type CollectOptions, collect, synchronousWait } from '../../../src/messaging/exchange.ts'
 import { SenderTable } from '../../../src/messaging/sender-table.ts'
-import { constant } from '../../../src/research/simulator/links.ts'
-import { note, swarm } from '../research/simulator/small-swarm.ts'
+import { note, swarm } from '../lab/simulator/small-swarm.ts'
 
 const D = 1_000
 const payload = Uint8Array.of(1)

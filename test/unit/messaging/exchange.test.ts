@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict'
+import { uniform } from '../../../src/lab/simulator/links.ts'
+import { type SimWorld, simulate } from '../../../src/lab/simulator/world.ts'
 import { f32 } from '../../../src/messaging/codec.ts'
 import { Attendance } from '../../../src/messaging/deadlines/attendance.ts'
 import {
@@ -8,9 +10,7 @@ import {
   type WaitPolicy,
 } from '../../../src/messaging/exchange.ts'
 import type { Mesh, PeerId, Tag } from '../../../src/messaging/mesh.ts'
-import { uniform } from '../../../src/research/simulator/links.ts'
-import { type SimWorld, simulate } from '../../../src/research/simulator/world.ts'
-import { type Seeded, seeded } from '../research/simulator/seeded.ts'
+import { type Seeded, seeded } from '../lab/simulator/seeded.ts'
 import { selectiveSilence } from './selective-silence.ts'
 
 const codec = f32(1)

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { uniform } from '../../../src/lab/simulator/links.ts'
 import { bytes } from '../../../src/messaging/codec.ts'
 import { collect, synchronousWait } from '../../../src/messaging/exchange.ts'
 import type { Mesh } from '../../../src/messaging/mesh.ts'
-import { uniform } from '../../../src/research/simulator/links.ts'
-import { swarm } from '../research/simulator/small-swarm.ts'
+import { swarm } from '../lab/simulator/small-swarm.ts'
 import { tagOf } from './timed-rounds.ts'
 
 /** Lets members 0 to 2 publish under the kind `commit`, and gives member 0 a way to collect that. */

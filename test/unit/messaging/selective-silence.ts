@@ -4,13 +4,13 @@
  * next deadline of the first.
  */
 
+import { uniform } from '../../../src/lab/simulator/links.ts'
+import { simulate } from '../../../src/lab/simulator/world.ts'
 import { f32 } from '../../../src/messaging/codec.ts'
 import { Attendance } from '../../../src/messaging/deadlines/attendance.ts'
 import { exchange, type WaitPolicy } from '../../../src/messaging/exchange.ts'
 import type { Mesh, Tag } from '../../../src/messaging/mesh.ts'
-import { uniform } from '../../../src/research/simulator/links.ts'
-import { simulate } from '../../../src/research/simulator/world.ts'
-import { unwatched } from '../research/simulator/seeded.ts'
+import { unwatched } from '../lab/simulator/seeded.ts'
 
 export interface SelectiveSilence {
   /** Whether members relay messages. */

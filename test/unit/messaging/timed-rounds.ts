@@ -1,10 +1,11 @@
 /** Plays rounds without commitments on the simulator's mesh, with attackers that choose when their messages arrive. */
+
+import { uniform } from '../../../src/lab/simulator/links.ts'
 import { bytes } from '../../../src/messaging/codec.ts'
 import { Patience } from '../../../src/messaging/deadlines/patience.ts'
 import { collect, type SynchronousPolicy, synchronousWait } from '../../../src/messaging/exchange.ts'
 import type { Mesh, Tag } from '../../../src/messaging/mesh.ts'
-import { uniform } from '../../../src/research/simulator/links.ts'
-import { swarm } from '../research/simulator/small-swarm.ts'
+import { swarm } from '../lab/simulator/small-swarm.ts'
 
 export const never = Number.POSITIVE_INFINITY
 export const tagOf = (step: number, kind: string): Tag => ({ step, phase: 'gradient', kind, round: 0 })

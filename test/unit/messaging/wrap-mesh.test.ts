@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { simulate } from '../../../src/lab/simulator/world.ts'
 import { bytes } from '../../../src/messaging/codec.ts'
 import { wrapMesh } from '../../../src/messaging/wrap-mesh.ts'
-import { simulate } from '../../../src/research/simulator/world.ts'
 import { meshContract } from '../../harness/mesh-contract.ts'
 
 meshContract('a wrapped mesh, nothing replaced', async ({ n, describe, limits }) => {

@@ -3,14 +3,7 @@ import assert from 'node:assert/strict'
 import { copyFile, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import {
-  arrayFolder,
-  evaluated,
-  layerFile,
-  newFolder,
-  predictions,
-  trained,
-} from '../commands/trained-models.ts'
+import { arrayFolder, evaluated, layerFile, newFolder, predictions, trained } from '../cli/trained-models.ts'
 
 /** The input says nothing, so the right probability is the share of the class: 5 %. */
 const n = 400

@@ -18,7 +18,7 @@ import { withMomentum, withStepMomentum } from '../../../src/model/training/mome
 import { silentLog as log } from '../../../src/util/log.ts'
 import { contentOf, loadBytes } from '../../../src/util/stored-data.ts'
 import { bytesOf } from '../../../src/util/typed-array.ts'
-import { swarm } from '../research/simulator/small-swarm.ts'
+import { swarm } from '../lab/simulator/small-swarm.ts'
 import { batchesOf, learnerOn, stepOnHost } from './engines/steps.ts'
 import { relativeDistance } from './helpers.ts'
 import { nodeTrainer } from './trainer/line-trainer.ts'

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { fetchFirstModel } from '../../../src/daemon/learner/first-model.ts'
+import { simulate } from '../../../src/lab/simulator/world.ts'
 import type { FetchFile } from '../../../src/peer/services/member-files.ts'
-import { simulate } from '../../../src/research/simulator/world.ts'
-import { resolveSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
+import { resolveSwarm } from '../../../src/settings/swarm-file/resolve-swarm.ts'
 import { sha256, toHex } from '../../../src/util/digest.ts'
 
 const megabyte = 2 ** 20

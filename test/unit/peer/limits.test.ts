@@ -11,7 +11,7 @@ import * as trainer from '../../../src/model/trainer/messages.ts'
 import type { Allowance } from '../../../src/peer/limits/allowance.ts'
 import { defaultHostLimits } from '../../../src/peer/limits/connections.ts'
 import { checkLimits, defaultWireLimits } from '../../../src/peer/limits/pulls.ts'
-import { maxModelBytes } from '../../../src/swarm-file/swarm-schema.ts'
+import { maxModelBytes } from '../../../src/settings/swarm-file/swarm-schema.ts'
 import { isCodedError } from '../../../src/util/coded-error.ts'
 import { inlineCode, pageOf, root, tableRows } from '../../harness/markdown.ts'
 

@@ -17,7 +17,7 @@ import { answered, call, failed, serveCalls, unsupported } from '../../../src/pe
 import { patchFile, serveBlocks } from '../../../src/peer/services/file-blocks.ts'
 import { fetchInParts, minPartBytes } from '../../../src/peer/services/file-parts.ts'
 import { fileFetcher, serveFiles } from '../../../src/peer/services/member-files.ts'
-import { statisticsProtocol } from '../../../src/record/agreed-model.ts'
+import { statisticsProtocol } from '../../../src/results/record/agreed-model.ts'
 import { makeTemporaryDirectory } from '../../../src/util/temporary-directory.ts'
 import { bytesOf } from '../../../src/util/typed-array.ts'
 

@@ -7,10 +7,10 @@ import { openMemberNames, ownName } from '../../../src/daemon/membership/member-
 import { createSigner, type Identity, newIdentity } from '../../../src/peer/identity.ts'
 import { isName, lookAlike, NameBook, signName } from '../../../src/peer/membership/names.ts'
 import { rosterOf } from '../../../src/peer/membership/roster.ts'
-import { historyOf } from '../../../src/swarm-file/resize-swarm.ts'
-import { resolveSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
+import { historyOf } from '../../../src/settings/swarm-file/resize-swarm.ts'
+import { resolveSwarm } from '../../../src/settings/swarm-file/resolve-swarm.ts'
 import { silentLog } from '../../../src/util/log.ts'
-import { signedRun } from '../record/signed-run.ts'
+import { signedRun } from '../results/record/signed-run.ts'
 
 test('a name is plain text for a terminal, a page and a spreadsheet', () => {
   for (const name of ['A', 'CHU Liège', 'St. Mary', 'site-12', 'Tromsø', 'Łódź', 'Gießen', 'x'.repeat(32)])

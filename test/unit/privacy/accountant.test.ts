@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
+import { runAccountantCases } from '../../../src/lab/conformance/accountant-cases.ts'
 import {
   accountFor,
   calibrateNoise,
@@ -9,7 +10,6 @@ import {
   releasesOf,
   renyiCost,
 } from '../../../src/privacy/accountant.ts'
-import { runAccountantCases } from '../../../src/research/conformance/accountant-cases.ts'
 
 const published = JSON.parse(
   readFileSync(new URL('../../fixtures/vectors/privacy/accountant.json', import.meta.url), 'utf8'),

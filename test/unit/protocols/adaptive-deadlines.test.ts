@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { parseAttack } from '../../../src/attack/parse-attack.ts'
+import { runSimulatedSwarm } from '../../../src/lab/runs/simulated-swarm.ts'
 import type { Clock, Mesh } from '../../../src/messaging/mesh.ts'
 import { wrapMesh } from '../../../src/messaging/wrap-mesh.ts'
 import { wrapLearner } from '../../../src/model/learner.ts'
 import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
 import type { Protocol } from '../../../src/protocols/protocol.ts'
 import { parseProtocol, protocolTable } from '../../../src/protocols/protocol-table.ts'
-import { runSimulatedSwarm } from '../../../src/research/runs/simulated-swarm.ts'
-import { resolveSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
+import { resolveSwarm } from '../../../src/settings/swarm-file/resolve-swarm.ts'
 
 const hour = 3_600_000
 const n = 6

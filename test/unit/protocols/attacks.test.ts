@@ -24,7 +24,7 @@ import { type Attacker, type ProtocolSwarm, planOf, runProtocol } from './protoc
 
 /**
  * Attacks on data happen in the learner and do not depend on the protocol (test/unit/attack/backdoor.test.ts,
- * test/unit/research/label-flip.test.ts).
+ * test/unit/lab/label-flip.test.ts).
  */
 const messageAttacks = Object.entries(attackTable).flatMap(([name, { poison }]) =>
   poison === undefined ? [name] : [],

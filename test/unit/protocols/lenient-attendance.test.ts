@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Attendance } from '../../../src/messaging/deadlines/attendance.ts'
-import { LenientAttendance } from '../../../src/research/protocols/lenient-attendance.ts'
+import { LenientAttendance } from '../../../src/protocols/papers/lenient-attendance.ts'
 
 const missLimit = 2
 

@@ -8,7 +8,7 @@ import { f32 } from '../../../src/messaging/codec.ts'
 import type { Mesh } from '../../../src/messaging/mesh.ts'
 import { type Random, seededRandom } from '../../../src/util/prng.ts'
 import { dimension, type Learned, learnTogether, type SwarmOptions } from '../agreement/learn-swarm.ts'
-import { seeded, seedsUpTo } from '../research/simulator/seeded.ts'
+import { seeded, seedsUpTo } from '../lab/simulator/seeded.ts'
 
 const base = { steps: 3, profile: 'practical' } as const
 const phases = ['gradient', 'model']

@@ -9,7 +9,7 @@
  *    in test/virtual/schedule.ts. Otherwise name it in the description of `deadlineMs` in src/settings/agreement.ts.
  */
 import { maxExactParameters } from '../../../src/gar/kernels/quantisation.ts'
-import { constant } from '../../../src/research/simulator/links.ts'
+import { constant } from '../../../src/lab/simulator/links.ts'
 import type { ProtocolSwarm } from './protocol-swarm.ts'
 
 export interface ProtocolCase {

@@ -2,6 +2,10 @@
 
 import { parseAgreementRule } from '../../../src/agreement/rule.ts'
 import type { StepReport } from '../../../src/agreement/step-report.ts'
+import type { Link } from '../../../src/lab/simulator/links.ts'
+import { type Latency, uniform } from '../../../src/lab/simulator/links.ts'
+import type { TraceSink } from '../../../src/lab/simulator/trace.ts'
+import { type SimWorld, simLimits, simulate } from '../../../src/lab/simulator/world.ts'
 import { Attendance } from '../../../src/messaging/deadlines/attendance.ts'
 import { defaultWindow, type Mesh } from '../../../src/messaging/mesh.ts'
 import { wrapMesh } from '../../../src/messaging/wrap-mesh.ts'
@@ -10,10 +14,6 @@ import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
 import type { Protocol, ProtocolPlan, RunOptions, Traffic } from '../../../src/protocols/protocol.ts'
 import { parseProtocol } from '../../../src/protocols/protocol-table.ts'
 import { listRoles } from '../../../src/protocols/roles.ts'
-import type { Link } from '../../../src/research/simulator/links.ts'
-import { type Latency, uniform } from '../../../src/research/simulator/links.ts'
-import type { TraceSink } from '../../../src/research/simulator/trace.ts'
-import { type SimWorld, simLimits, simulate } from '../../../src/research/simulator/world.ts'
 import { seededRandom } from '../../../src/util/prng.ts'
 
 export const dimension = 6

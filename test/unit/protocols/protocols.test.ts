@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
+import { scenarioRows } from '../../../src/lab/scenarios/scenario-schema.ts'
+import { constant } from '../../../src/lab/simulator/links.ts'
 import { parseProtocol, protocolTable, withTrainerDefaults } from '../../../src/protocols/protocol-table.ts'
 import { canReturn } from '../../../src/protocols/recovery-method.ts'
 import { listRoles } from '../../../src/protocols/roles.ts'
-import { scenarioRows } from '../../../src/research/scenarios/scenario-schema.ts'
-import { constant } from '../../../src/research/simulator/links.ts'
-import { resolveSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
-import { settingRows } from '../../../src/swarm-file/swarm-schema.ts'
+import { resolveSwarm } from '../../../src/settings/swarm-file/resolve-swarm.ts'
+import { settingRows } from '../../../src/settings/swarm-file/swarm-schema.ts'
 import { isCodedError } from '../../../src/util/coded-error.ts'
 import { modelFor, protocolCases } from './protocol-cases.ts'
 import {
@@ -120,7 +120,7 @@ test('the documents say correctly under which protocols a member can return', ()
     assert.equal(
       mentions(crashes, name),
       swarm.protocol.recovery?.canRejoin === true,
-      `crashes in src/research/scenarios/scenario-schema.ts must name ${name} exactly if its row has canRejoin`,
+      `crashes in src/lab/scenarios/scenario-schema.ts must name ${name} exactly if its row has canRejoin`,
     )
   }
 })

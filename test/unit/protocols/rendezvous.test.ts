@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict'
 import { evaluateFirstModel } from '../../../src/daemon/run/evaluate-first-model.ts'
 import type { TrainOptions } from '../../../src/daemon/run/train-options.ts'
+import { uniform } from '../../../src/lab/simulator/links.ts'
+import { type SimWorld, simulate } from '../../../src/lab/simulator/world.ts'
 import { f32 } from '../../../src/messaging/codec.ts'
 import type { Mesh } from '../../../src/messaging/mesh.ts'
 import { describeLearn } from '../../../src/protocols/learn-row.ts'
 import { waitForFinish, waitForStart } from '../../../src/protocols/rendezvous.ts'
-import { uniform } from '../../../src/research/simulator/links.ts'
-import { type SimWorld, simulate } from '../../../src/research/simulator/world.ts'
-import { resolveSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
+import { resolveSwarm } from '../../../src/settings/swarm-file/resolve-swarm.ts'
 import { silentLog } from '../../../src/util/log.ts'
 import { threeMemberTracker } from '../daemon/three-member-tracker.ts'
-import { type Seeded, seeded } from '../research/simulator/seeded.ts'
+import { type Seeded, seeded } from '../lab/simulator/seeded.ts'
 
 const never = new AbortController().signal
 const describe = describeLearn(1)

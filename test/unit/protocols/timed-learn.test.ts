@@ -1,21 +1,21 @@
-/** LEARN under a round limit, against attackers that choose who gets their vectors. src/waiting/README.md has the claims. */
+/** LEARN under a round limit, against attackers that choose who gets their vectors. src/messaging/waiting/README.md has the claims. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { LearnOptions } from '../../../src/agreement/learn.ts'
 import { roundsPerStep } from '../../../src/agreement/profile.ts'
 import { parseAttack } from '../../../src/attack/parse-attack.ts'
 import { parseRule } from '../../../src/gar/pipeline.ts'
+import { runSimulatedSwarm, type SimulatedSwarmOptions } from '../../../src/lab/runs/simulated-swarm.ts'
+import { constant, uniform } from '../../../src/lab/simulator/links.ts'
+import { simLimits } from '../../../src/lab/simulator/world.ts'
 import { f32 } from '../../../src/messaging/codec.ts'
 import { synchronousWait } from '../../../src/messaging/exchange.ts'
 import type { Mesh, Tag } from '../../../src/messaging/mesh.ts'
+import { exchangeTimes } from '../../../src/messaging/waiting/wait-times.ts'
 import { quadraticLearner } from '../../../src/model/quadratic-learner.ts'
 import { timedLearn } from '../../../src/protocols/timed-learn.ts'
-import { runSimulatedSwarm, type SimulatedSwarmOptions } from '../../../src/research/runs/simulated-swarm.ts'
-import { constant, uniform } from '../../../src/research/simulator/links.ts'
-import { simLimits } from '../../../src/research/simulator/world.ts'
 import { seededRandom } from '../../../src/util/prng.ts'
-import { exchangeTimes } from '../../../src/waiting/wait-times.ts'
-import { swarm } from '../research/simulator/small-swarm.ts'
+import { swarm } from '../lab/simulator/small-swarm.ts'
 
 const attackedSteps = 4
 const limitMs = 600_000

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { areModelsEqual } from '../../../src/protocols/traits.ts'
 import { privateRule } from '../../../src/settings/defaults/private-training.ts'
-import { resolveSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
+import { resolveSwarm } from '../../../src/settings/swarm-file/resolve-swarm.ts'
 import { initSwarm } from '../../harness/init-swarm.ts'
 
 test("models are equal by default, but not under a private swarm's rule, the policy quorum, or LEARN", () => {

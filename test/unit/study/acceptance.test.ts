@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { newIdentity } from '../../../src/peer/identity.ts'
+import { settingRows } from '../../../src/settings/swarm-file/swarm-schema.ts'
 import { acceptRun, type SitePast } from '../../../src/study/acceptance.ts'
 import type { StudyRequest } from '../../../src/study/history.ts'
 import { settingsOfRun } from '../../../src/study/run-settings.ts'
 import { parseStudyFile, type Study } from '../../../src/study/study-file.ts'
-import { settingRows } from '../../../src/swarm-file/swarm-schema.ts'
 import { valueAt } from '../../../src/util/settings-table.ts'
 import { acceptedStudy, keys, signedDescription } from './accepted-study.ts'
 

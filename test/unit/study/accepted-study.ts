@@ -3,13 +3,13 @@
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { stringify } from 'yaml'
-import { applyAssignments } from '../../../src/commands/shared/options.ts'
-import { admitOnly } from '../../../src/commands/swarm/init.ts'
-import { newSwarm } from '../../../src/commands/swarm/new-swarm.ts'
+import { admitOnly } from '../../../src/cli/swarm/init.ts'
+import { applyAssignments } from '../../../src/daemon/launch/origin-options.ts'
 import { scriptProtocol } from '../../../src/daemon/learner/script-facts.ts'
 import type { Identity } from '../../../src/peer/identity.ts'
+import { newSwarm } from '../../../src/settings/init/new-swarm.ts'
+import type { SwarmSettings } from '../../../src/settings/swarm-file/swarm-schema.ts'
 import { parseStudyFile, type Study } from '../../../src/study/study-file.ts'
-import type { SwarmSettings } from '../../../src/swarm-file/swarm-schema.ts'
 
 /** The fuzzer's corpus names these keys, so they must not change. */
 async function fixedIdentity(seed: number): Promise<Identity> {

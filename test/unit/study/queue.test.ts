@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { resolveUncheckedSwarm } from '../../../src/settings/swarm-file/resolve-swarm.ts'
 import { acceptRun } from '../../../src/study/acceptance.ts'
 import { checkFeasible } from '../../../src/study/feasibility.ts'
 import type { StudyRun } from '../../../src/study/history.ts'
 import { planBatch, type RunBatch } from '../../../src/study/queue.ts'
 import { settingsOfRun } from '../../../src/study/run-settings.ts'
-import { resolveUncheckedSwarm } from '../../../src/swarm-file/resolve-swarm.ts'
 import { acceptedStudy, keys, signedDescription } from './accepted-study.ts'
 
 const terms = [

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { parseGrid } from '../../../src/commands/study/queue.ts'
+import { parseGrid } from '../../../src/cli/study/queue.ts'
 import {
   checkFounderFlags,
   checkLedger,
@@ -13,15 +13,15 @@ import {
   founderAddress,
   optionsOfRuns,
   type StudyUpFlags,
-} from '../../../src/commands/study/up-options.ts'
-import { check } from '../../../src/commands/swarm/check.ts'
+} from '../../../src/cli/study/up-options.ts'
+import { check } from '../../../src/cli/swarm/check.ts'
 import { Ledger } from '../../../src/privacy/ledger.ts'
 import { planRun } from '../../../src/privacy/spending.ts'
+import { parseSwarmFile } from '../../../src/settings/swarm-file/swarm-file.ts'
 import { checkFeasible } from '../../../src/study/feasibility.ts'
 import { formatStudyFile } from '../../../src/study/format-study-file.ts'
 import { describeVaried } from '../../../src/study/run-settings.ts'
 import { parseStudyFile } from '../../../src/study/study-file.ts'
-import { parseSwarmFile } from '../../../src/swarm-file/swarm-file.ts'
 import { makeTemporaryDirectory } from '../../../src/util/temporary-directory.ts'
 import { acceptedStudy, keys } from './accepted-study.ts'
 

@@ -12,7 +12,7 @@ import type { ProtocolName } from '../../../../src/gossip/wire.ts'
 import { readTensorFile } from '../../../../src/model/files/model-file.ts'
 import { Publisher } from '../../../../src/peer/messages/publications.ts'
 import type { FileName } from '../../../../src/peer/services/member-files.ts'
-import type { SwarmInput } from '../../../../src/swarm-file/swarm-schema.ts'
+import type { SwarmInput } from '../../../../src/settings/swarm-file/swarm-schema.ts'
 import { LocalSwarm } from '../../../unit/daemon/local-swarm.ts'
 
 const noRecord = 'depends on no record'

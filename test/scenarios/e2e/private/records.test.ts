@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { appendFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import type { SwarmInput } from '../../../../src/swarm-file/swarm-schema.ts'
+import type { SwarmInput } from '../../../../src/settings/swarm-file/swarm-schema.ts'
 import { founding, LocalSwarm } from '../../../unit/daemon/local-swarm.ts'
 
 const settings = {

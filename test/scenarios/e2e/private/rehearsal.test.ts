@@ -4,9 +4,9 @@ import { readdirSync } from 'node:fs'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import type { RehearsalReport } from '../../../../src/commands/rehearsal/report.ts'
+import type { RehearsalReport } from '../../../../src/lab/rehearsal/report.ts'
 import { readTensorFile } from '../../../../src/model/files/model-file.ts'
-import type { DaemonReport } from '../../../../src/status/status.ts'
+import type { DaemonReport } from '../../../../src/results/status/status.ts'
 import { MedoidProcess, temporaryDirectory } from '../daemons.ts'
 
 test('a rehearsal reports its epsilon and charges no ledger, and a real run charges the one of its data', async () => {

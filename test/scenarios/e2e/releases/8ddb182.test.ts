@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { checkStateFormat, stateFormat } from '../../../../src/state/format.ts'
-import type { DaemonReport } from '../../../../src/status/status.ts'
+import { checkStateFormat, stateFormat } from '../../../../src/daemon/state/format.ts'
+import type { DaemonReport } from '../../../../src/results/status/status.ts'
 import { restoreDirectory } from '../../../releases/releases.ts'
 import { MedoidProcess, temporaryDirectory } from '../daemons.ts'
 

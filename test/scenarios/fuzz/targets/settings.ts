@@ -1,8 +1,8 @@
 /** The settings that a founder sends, swarm files, and the format of samples in a trained model. */
 
 import { decodeSampleFormat } from '../../../../src/data/decode-facts.ts'
-import type { ResolvedSwarm } from '../../../../src/swarm-file/resolve-swarm.ts'
-import { parseSwarmDescription, parseSwarmFile } from '../../../../src/swarm-file/swarm-file.ts'
+import type { ResolvedSwarm } from '../../../../src/settings/swarm-file/resolve-swarm.ts'
+import { parseSwarmDescription, parseSwarmFile } from '../../../../src/settings/swarm-file/swarm-file.ts'
 import { oneOf, refusing } from '../target.ts'
 
 const assess = ({ protocol, plan }: ResolvedSwarm) => protocol.assess(plan)

@@ -3,7 +3,7 @@
 import { parse } from 'csv-parse/sync'
 import fc from 'fast-check'
 import { strFromU8, unzipSync } from 'fflate'
-import { keyPath } from '../../../../src/state/key-place.ts'
+import { keyPath } from '../../../../src/daemon/state/key-place.ts'
 import { onLoopback } from '../../../harness/medoid-process.ts'
 import { finish, getUnderWay } from '../drive.ts'
 import { filesUnder, readBytes, readJson, readModel, readText } from '../files.ts'

@@ -1,6 +1,6 @@
 /** No key, model, record, ledger or user's file is lost, or replaced by a worse one. */
 import { basename, dirname, join } from 'node:path'
-import { rowOf } from '../../../../src/state/state-files.ts'
+import { rowOf } from '../../../../src/daemon/state/state-files.ts'
 import { digestOf, filesUnder, readModel, readStatements, readText } from '../files.ts'
 import type { Life } from '../life.ts'
 import { type Site, userFiles } from '../site.ts'

@@ -1,7 +1,7 @@
 /** The sites of a study, and the model: all that the test knows to have been asked of them. */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { freePort } from '../../../../src/commands/rehearsal/member-process.ts'
+import { freePort } from '../../../../src/lab/rehearsal/member-process.ts'
 import { type Medoid, onLoopback, setFlags } from '../../../harness/medoid-process.ts'
 import { setGate } from '../drive.ts'
 import { readJson, readText } from '../files.ts'

@@ -1,7 +1,7 @@
 /** Holds at every site of a study once its queue is empty. The scripts' own notes say what really happened. */
 import { existsSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
-import type { ComparedRun, StudyResults } from '../../../../src/dashboard/study/results.ts'
+import type { ComparedRun, StudyResults } from '../../../../src/results/dashboard/study/results.ts'
 import { digestOf, filesUnder, readBytes, readModel } from '../files.ts'
 import type { Life } from '../life.ts'
 import type { Site } from '../site.ts'

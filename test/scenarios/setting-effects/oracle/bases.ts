@@ -2,10 +2,10 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import sharp from 'sharp'
+import { planOfArm, resolveArm } from '../../../../src/lab/scenarios/resolve-arm.ts'
+import { checkScenario } from '../../../../src/lab/scenarios/scenario.ts'
+import { mergeSections, type Section } from '../../../../src/lab/scenarios/sweep.ts'
 import { parseProtocol } from '../../../../src/protocols/protocol-table.ts'
-import { planOfArm, resolveArm } from '../../../../src/research/scenarios/resolve-arm.ts'
-import { checkScenario } from '../../../../src/research/scenarios/scenario.ts'
-import { mergeSections, type Section } from '../../../../src/research/scenarios/sweep.ts'
 import { seededRandom } from '../../../../src/util/prng.ts'
 
 export interface Base {

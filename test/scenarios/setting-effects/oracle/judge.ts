@@ -1,10 +1,10 @@
 /** Runs a trial as a user would: each scenario alone, so that no warning can come from comparing two arms. */
 
-import { makeRun, relabelResult } from '../../../../src/research/report/runs.ts'
-import { tableNotes } from '../../../../src/research/report/summary.ts'
-import { runArm } from '../../../../src/research/runs/run-arm.ts'
-import { checkScenario } from '../../../../src/research/scenarios/scenario.ts'
-import { mergeSections, type Section } from '../../../../src/research/scenarios/sweep.ts'
+import { makeRun, relabelResult } from '../../../../src/lab/report/runs.ts'
+import { tableNotes } from '../../../../src/lab/report/summary.ts'
+import { runArm } from '../../../../src/lab/runs/run-arm.ts'
+import { checkScenario } from '../../../../src/lab/scenarios/scenario.ts'
+import { mergeSections, type Section } from '../../../../src/lab/scenarios/sweep.ts'
 import { isCodedError } from '../../../../src/util/coded-error.ts'
 import { harsherVariants } from './bases.ts'
 import type { Trial } from './trials.ts'

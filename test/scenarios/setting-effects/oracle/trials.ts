@@ -2,9 +2,9 @@
 import { attackTable } from '../../../../src/attack/attack-table.ts'
 import { parametersOfAttack } from '../../../../src/attack/parse-attack.ts'
 import { ruleTable } from '../../../../src/gar/rule-table.ts'
+import { armSchema, scenarioRows } from '../../../../src/lab/scenarios/scenario-schema.ts'
+import { mergeSections, type Section } from '../../../../src/lab/scenarios/sweep.ts'
 import { protocolTable } from '../../../../src/protocols/protocol-table.ts'
-import { armSchema, scenarioRows } from '../../../../src/research/scenarios/scenario-schema.ts'
-import { mergeSections, type Section } from '../../../../src/research/scenarios/sweep.ts'
 import type { ParameterSet } from '../../../../src/util/parameter.ts'
 import { valueAt } from '../../../../src/util/settings-table.ts'
 import {

@@ -1,5 +1,5 @@
 /** Derives other values for a setting or a parameter from what its table allows. */
-import type { Section } from '../../../../src/research/scenarios/sweep.ts'
+import type { Section } from '../../../../src/lab/scenarios/sweep.ts'
 
 /** The values of one trial. Each word is a trial of its own. Of several numbers, one must show the effect. */
 export type Alternatives = readonly unknown[]

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { checkDisk } from '../../../../src/commands/doctor/checks.ts'
-import { newSwarm } from '../../../../src/commands/swarm/new-swarm.ts'
+import { checkDisk } from '../../../../src/cli/doctor/checks.ts'
 import { type CostChoice, predictCost } from '../../../../src/daemon/cost/predict-cost.ts'
 import { hasDiskFor, shortageWarnings } from '../../../../src/daemon/start/machine.ts'
+import { newSwarm } from '../../../../src/settings/init/new-swarm.ts'
 import { makeTemporaryDirectory } from '../../../../src/util/temporary-directory.ts'
 
 const swarmOf = (members: number, parameters: number, ...settings: string[]) =>

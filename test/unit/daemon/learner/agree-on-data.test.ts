@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { agreeOnData, describeDataAgreement } from '../../../../src/daemon/learner/agree-on-data.ts'
 import { type DataSummary, emptySummary, encodeSummary } from '../../../../src/data/shared-facts.ts'
+import { uniform } from '../../../../src/lab/simulator/links.ts'
+import { memberName, simulate } from '../../../../src/lab/simulator/world.ts'
 import type { Mesh, PeerId } from '../../../../src/messaging/mesh.ts'
-import { uniform } from '../../../../src/research/simulator/links.ts'
-import { memberName, simulate } from '../../../../src/research/simulator/world.ts'
-import { type Seeded, seeded, seedsUpTo } from '../../research/simulator/seeded.ts'
+import { type Seeded, seeded, seedsUpTo } from '../../lab/simulator/seeded.ts'
 
 const n = 5
 const attacker = 2

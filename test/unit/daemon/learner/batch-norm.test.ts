@@ -1,10 +1,10 @@
 /** What the daemon makes of a script's running statistics. test/pytorch/test_batch_norm.py tests the freezing itself. */
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { batchNormAdvice, needsFrozenBatchNorm } from '../../../../src/commands/rehearsal/batch-norm.ts'
-import { newSwarm } from '../../../../src/commands/swarm/new-swarm.ts'
 import { requireSignedFacts } from '../../../../src/daemon/learner/compare-stated-facts.ts'
+import { batchNormAdvice, needsFrozenBatchNorm } from '../../../../src/lab/rehearsal/batch-norm.ts'
 import { startTrainer, type Trainer } from '../../../../src/model/trainer/trainer.ts'
+import { newSwarm } from '../../../../src/settings/init/new-swarm.ts'
 import { silentLog } from '../../../../src/util/log.ts'
 import { quoted, startScript } from '../../client/scripts.ts'
 import { withPython } from '../../model/trainer/line-trainer.ts'

@@ -9,14 +9,14 @@ import { fetchFirstModel } from '../../../../src/daemon/learner/first-model.ts'
 import { startTimeoutMs } from '../../../../src/daemon/recovery/handover.ts'
 import { dataSettings } from '../../../../src/data/data-settings.ts'
 import { type DataSummary, emptySummary } from '../../../../src/data/shared-facts.ts'
+import { uniform } from '../../../../src/lab/simulator/links.ts'
+import { simulate } from '../../../../src/lab/simulator/world.ts'
 import { fixedBytes } from '../../../../src/messaging/codec.ts'
 import type { DescribeTag, Mesh } from '../../../../src/messaging/mesh.ts'
 import type { FetchFile } from '../../../../src/peer/services/member-files.ts'
-import { uniform } from '../../../../src/research/simulator/links.ts'
-import { simulate } from '../../../../src/research/simulator/world.ts'
-import { resolveSwarm } from '../../../../src/swarm-file/resolve-swarm.ts'
+import { resolveSwarm } from '../../../../src/settings/swarm-file/resolve-swarm.ts'
 import { sha256, toHex } from '../../../../src/util/digest.ts'
-import { seeded, seedsUpTo } from '../../research/simulator/seeded.ts'
+import { seeded, seedsUpTo } from '../../lab/simulator/seeded.ts'
 
 const file = Uint8Array.of(1, 2, 3, 4)
 const { settings } = resolveSwarm({

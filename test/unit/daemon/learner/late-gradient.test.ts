@@ -10,7 +10,7 @@ import { wrapLearner } from '../../../../src/model/learner.ts'
 import { quadraticLearner } from '../../../../src/model/quadratic-learner.ts'
 import { timedLearn } from '../../../../src/protocols/timed-learn.ts'
 import { silentLog } from '../../../../src/util/log.ts'
-import { swarm } from '../../research/simulator/small-swarm.ts'
+import { swarm } from '../../lab/simulator/small-swarm.ts'
 
 const rule = parseRule('median')
 const settings = { deadlineMs: 400, roundLimitMs: 10_000, missLimit: 2 }

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { carryLateSteps } from '../../../../src/daemon/learner/late-steps.ts'
 import { tolerateSlowTrainer } from '../../../../src/daemon/learner/slow-trainer.ts'
+import { simulate } from '../../../../src/lab/simulator/world.ts'
 import { wrapLearner } from '../../../../src/model/learner.ts'
 import { quadraticLearner } from '../../../../src/model/quadratic-learner.ts'
-import { simulate } from '../../../../src/research/simulator/world.ts'
 import { silentLog } from '../../../../src/util/log.ts'
 
 test('if rounds close in the eighth of ten steps, every second round gets all ten, and none twice', async () => {

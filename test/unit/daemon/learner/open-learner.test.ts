@@ -8,7 +8,7 @@ import {
   requiredBackend,
 } from '../../../../src/daemon/learner/open-learner.ts'
 import { quadraticLearner } from '../../../../src/model/quadratic-learner.ts'
-import { resolveSwarm, resolveUncheckedSwarm } from '../../../../src/swarm-file/resolve-swarm.ts'
+import { resolveSwarm, resolveUncheckedSwarm } from '../../../../src/settings/swarm-file/resolve-swarm.ts'
 import { isCodedError } from '../../../../src/util/coded-error.ts'
 
 const members = ['p1', 'p2', 'p3'].map((peer) => ({ peer, role: 'peer' }))

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { newSwarm } from '../../../../src/commands/swarm/new-swarm.ts'
 import { statisticsOfSummary, summaryOfStatistics } from '../../../../src/daemon/learner/script-statistics.ts'
 import { checkScriptStatistics } from '../../../../src/daemon/start/script-fit.ts'
 import { newestReading } from '../../../../src/data/reading.ts'
@@ -12,6 +11,7 @@ import {
 } from '../../../../src/data/shared-facts.ts'
 import { digestOfColumns, type FeatureStatistics } from '../../../../src/model/trainer/feature-statistics.ts'
 import type { Trainer } from '../../../../src/model/trainer/trainer.ts'
+import { newSwarm } from '../../../../src/settings/init/new-swarm.ts'
 
 const own = { columns: ['age'], mean: [50], std: [9] }
 const site = (mean: number, std: number) => summaryOfStatistics({ ...own, mean: [mean], std: [std] })

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { tolerateSlowTrainer } from '../../../../src/daemon/learner/slow-trainer.ts'
+import { simulate } from '../../../../src/lab/simulator/world.ts'
 import { bytes } from '../../../../src/messaging/codec.ts'
 import type { Mesh } from '../../../../src/messaging/mesh.ts'
 import { type ExternalLearner, wrapLearner } from '../../../../src/model/learner.ts'
 import { quadraticLearner } from '../../../../src/model/quadratic-learner.ts'
-import { simulate } from '../../../../src/research/simulator/world.ts'
 import { createLog } from '../../../../src/util/log.ts'
 
 /** Four members, of which one may attack. The first one's trainer answers when the test lets it. */

@@ -1,7 +1,7 @@
 /** A state directory. A write renames a new file, and then syncs the directory. A crash can come at any point. */
 
+import type { Reservation } from '../../../../src/daemon/state/reservation.ts'
 import type { ProvenChange } from '../../../../src/peer/membership/roster-change.ts'
-import type { Reservation } from '../../../../src/state/reservation.ts'
 import type { World } from './world.ts'
 
 export interface Files {

@@ -1,7 +1,7 @@
 /** An honest process under one roster. It follows `RecoveryRules`, and learns in between. */
 import { type RecoveryAction, RecoveryRules } from '../../../../src/daemon/recovery/recovery-rules.ts'
+import { mergeReservations, stepToResumeAfter } from '../../../../src/daemon/state/reservation.ts'
 import type { ChangedRoster } from '../../../../src/peer/membership/roster-history.ts'
-import { mergeReservations, stepToResumeAfter } from '../../../../src/state/reservation.ts'
 import { toHex } from '../../../../src/util/digest.ts'
 import type { Disk, Files } from './disk.ts'
 import { deadlineMs, type Id, type MeshMessage, type Vector, type World } from './world.ts'

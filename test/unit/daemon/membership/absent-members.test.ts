@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { agreeIfOnTime } from '../../../../src/daemon/attendance/agree-if-on-time.ts'
+import { VirtualClock } from '../../../../src/lab/simulator/virtual-clock.ts'
 import { createHost } from '../../../../src/peer/host/host.ts'
 import { type Identity, newIdentity } from '../../../../src/peer/identity.ts'
 import {
@@ -11,14 +12,13 @@ import {
 import { joinAsListed } from '../../../../src/peer/membership/join-as-listed.ts'
 import { assignRoles, rosterOf, signRoster, verifyRoster } from '../../../../src/peer/membership/roster.ts'
 import { signDocument, swarmIdOf } from '../../../../src/peer/membership/swarm-document.ts'
-import { VirtualClock } from '../../../../src/research/simulator/virtual-clock.ts'
 import {
   allowsAbsence,
   type FoundedSwarm,
   idleWaitWarning,
-} from '../../../../src/swarm-file/absent-members.ts'
-import { formatSwarmDescription } from '../../../../src/swarm-file/swarm-file.ts'
-import type { SwarmInput } from '../../../../src/swarm-file/swarm-schema.ts'
+} from '../../../../src/settings/swarm-file/absent-members.ts'
+import { formatSwarmDescription } from '../../../../src/settings/swarm-file/swarm-file.ts'
+import type { SwarmInput } from '../../../../src/settings/swarm-file/swarm-schema.ts'
 import type { CodedError } from '../../../../src/util/coded-error.ts'
 import { initSwarm } from '../../../harness/init-swarm.ts'
 

@@ -6,28 +6,32 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
 import { privateKeyToProtobuf } from '@libp2p/crypto/keys'
-import { applyAssignments } from '../../../../src/commands/shared/options.ts'
-import { type InitFlags, init } from '../../../../src/commands/swarm/init.ts'
-import { newSwarm } from '../../../../src/commands/swarm/new-swarm.ts'
+import { type InitFlags, init } from '../../../../src/cli/swarm/init.ts'
+import { applyAssignments } from '../../../../src/daemon/launch/origin-options.ts'
 import { planNextRun } from '../../../../src/daemon/membership/next-run.ts'
+import { keyPath } from '../../../../src/daemon/state/key-place.ts'
+import { firstModelPath, modelPath, writeMembership } from '../../../../src/daemon/state/state-directory.ts'
 import { modelShape, writeModel } from '../../../../src/model/files/model-file.ts'
 import { rosterOf, signRoster } from '../../../../src/peer/membership/roster.ts'
 import { signDocument, swarmIdOf } from '../../../../src/peer/membership/swarm-document.ts'
-import { keyPath } from '../../../../src/state/key-place.ts'
-import { firstModelPath, modelPath, writeMembership } from '../../../../src/state/state-directory.ts'
+import { newSwarm } from '../../../../src/settings/init/new-swarm.ts'
 import {
   type ResolvedSwarm,
   resolveSwarm,
   resolveUncheckedSwarm,
-} from '../../../../src/swarm-file/resolve-swarm.ts'
-import { whyNoEffect } from '../../../../src/swarm-file/script-effects.ts'
+} from '../../../../src/settings/swarm-file/resolve-swarm.ts'
+import { whyNoEffect } from '../../../../src/settings/swarm-file/script-effects.ts'
 import {
   formatSwarmDescription,
   parseSwarmDescription,
   parseSwarmFile,
-} from '../../../../src/swarm-file/swarm-file.ts'
-import type { SwarmInput } from '../../../../src/swarm-file/swarm-schema.ts'
-import { type SwarmSettings, settingRows, swarmSchema } from '../../../../src/swarm-file/swarm-schema.ts'
+} from '../../../../src/settings/swarm-file/swarm-file.ts'
+import type { SwarmInput } from '../../../../src/settings/swarm-file/swarm-schema.ts'
+import {
+  type SwarmSettings,
+  settingRows,
+  swarmSchema,
+} from '../../../../src/settings/swarm-file/swarm-schema.ts'
 import { valueAt } from '../../../../src/util/settings-table.ts'
 import { makeTemporaryDirectory } from '../../../../src/util/temporary-directory.ts'
 import { initSwarm } from '../../../harness/init-swarm.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { expectedNumber } from '../../../../src/daemon/membership/member-number.ts'
-import { resolveSwarm } from '../../../../src/swarm-file/resolve-swarm.ts'
+import { resolveSwarm } from '../../../../src/settings/swarm-file/resolve-swarm.ts'
 
 test('a joiner knows its number in advance if the settings list exactly the members', () => {
   const { settings } = resolveSwarm({ defaults: 'plain', n: 4 })

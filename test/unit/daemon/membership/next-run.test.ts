@@ -4,7 +4,7 @@ import { planNextRun } from '../../../../src/daemon/membership/next-run.ts'
 import { newIdentity } from '../../../../src/peer/identity.ts'
 import { assignRoles, rosterOf, signRoster } from '../../../../src/peer/membership/roster.ts'
 import { signDocument, swarmIdOf } from '../../../../src/peer/membership/swarm-document.ts'
-import { formatSwarmDescription } from '../../../../src/swarm-file/swarm-file.ts'
+import { formatSwarmDescription } from '../../../../src/settings/swarm-file/swarm-file.ts'
 import { makeTemporaryDirectory } from '../../../../src/util/temporary-directory.ts'
 import { initSwarm } from '../../../harness/init-swarm.ts'
 

@@ -12,7 +12,7 @@ import {
   type Resumption,
   type StateTransfer,
 } from '../../../../src/daemon/recovery/state-transfer.ts'
-import { VirtualClock } from '../../../../src/research/simulator/virtual-clock.ts'
+import { VirtualClock } from '../../../../src/lab/simulator/virtual-clock.ts'
 import { modelOf, type SavedScene, savedStart } from './saved-start.ts'
 
 const { signal } = new AbortController()

@@ -6,7 +6,7 @@ import { modelBytes } from '../../../../src/daemon/recovery/handover.ts'
 import { attestationOf } from '../../../../src/daemon/recovery/model-digest.ts'
 import type { StepModel } from '../../../../src/daemon/recovery/model-source.ts'
 import { ServedModels } from '../../../../src/daemon/recovery/served-models.ts'
-import { VirtualClock } from '../../../../src/research/simulator/virtual-clock.ts'
+import { VirtualClock } from '../../../../src/lab/simulator/virtual-clock.ts'
 import { bytesOf } from '../../../../src/util/typed-array.ts'
 
 const dimension = 250_001

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { parseAgreementRule } from '../../../../src/agreement/rule.ts'
 import { ExchangedModels } from '../../../../src/daemon/recovery/exchanged-models.ts'
+import { simulate } from '../../../../src/lab/simulator/world.ts'
 import { bytes } from '../../../../src/messaging/codec.ts'
-import { simulate } from '../../../../src/research/simulator/world.ts'
 
 const tagOf = (phase: string) => (step: number) => ({ step, phase, kind: 'value', round: 0 })
 

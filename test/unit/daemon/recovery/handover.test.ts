@@ -5,7 +5,7 @@ import { fetchConfirmed, type HandoverOptions } from '../../../../src/daemon/rec
 import { ModelDownload } from '../../../../src/daemon/recovery/model-download.ts'
 import type { StepModel } from '../../../../src/daemon/recovery/model-source.ts'
 import { ServedModels } from '../../../../src/daemon/recovery/served-models.ts'
-import { simulate } from '../../../../src/research/simulator/world.ts'
+import { simulate } from '../../../../src/lab/simulator/world.ts'
 import { bytesOf } from '../../../../src/util/typed-array.ts'
 
 /** Lets a new member fetch from members that answer in the order of `copies`. One of them may attack. */

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ModelDownload } from '../../../../src/daemon/recovery/model-download.ts'
 import { type ModelHoldersOptions, modelHolders } from '../../../../src/daemon/recovery/model-holders.ts'
+import { VirtualClock } from '../../../../src/lab/simulator/virtual-clock.ts'
 import { answered, failed } from '../../../../src/peer/membership/json-call.ts'
 import type { FileRequest } from '../../../../src/peer/services/member-files.ts'
-import { VirtualClock } from '../../../../src/research/simulator/virtual-clock.ts'
 
 const model = { step: 7, digest: 'ab' }
 

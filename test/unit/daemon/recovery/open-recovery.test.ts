@@ -6,13 +6,17 @@ import { test } from 'node:test'
 import type { StepModel } from '../../../../src/daemon/recovery/model-source.ts'
 import type { Recovery } from '../../../../src/daemon/recovery/open-recovery.ts'
 import type { KeptState } from '../../../../src/daemon/recovery/recovery-inputs.ts'
-import { roundFile } from '../../../../src/local-steps/saved/round-file.ts'
+import { roundFile } from '../../../../src/daemon/saved-rounds/round-file.ts'
+import { writeCheckpoint } from '../../../../src/daemon/state/checkpoint.ts'
+import {
+  checkpointPath,
+  readReservation,
+  writeReservation,
+} from '../../../../src/daemon/state/state-directory.ts'
 import { privateRule } from '../../../../src/settings/defaults/private-training.ts'
-import { writeCheckpoint } from '../../../../src/state/checkpoint.ts'
-import { checkpointPath, readReservation, writeReservation } from '../../../../src/state/state-directory.ts'
-import { resolveSwarm } from '../../../../src/swarm-file/resolve-swarm.ts'
+import { resolveSwarm } from '../../../../src/settings/swarm-file/resolve-swarm.ts'
 import { isFrozen } from '../../../../src/util/typed-array.ts'
-import { begun, commitOf } from '../../local-steps/saved/state-directory.ts'
+import { begun, commitOf } from '../saved-rounds/state-directory.ts'
 import { membershipWith, modelOf, othersHold, run, stopped, swarm, swarmWith } from './stopped-member.ts'
 
 test('a new process finds the saved round, and knows whether the models of its swarm are equal', async (t) => {

@@ -4,9 +4,9 @@ import { test } from 'node:test'
 import { learnWithRecovery, type RunFrom } from '../../../../src/daemon/recovery/recover.ts'
 import { RecoveryRules } from '../../../../src/daemon/recovery/recovery-rules.ts'
 import { keeping } from '../../../../src/daemon/recovery/state-transfer.ts'
+import { VirtualClock } from '../../../../src/lab/simulator/virtual-clock.ts'
 import type { Mesh } from '../../../../src/messaging/mesh.ts'
 import type { Learner } from '../../../../src/model/learner.ts'
-import { VirtualClock } from '../../../../src/research/simulator/virtual-clock.ts'
 import { members, modelOf, savedStart } from './saved-start.ts'
 
 interface Scene {

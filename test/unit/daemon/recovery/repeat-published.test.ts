@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { repeatPublished } from '../../../../src/daemon/recovery/repeat-published.ts'
+import { simulate } from '../../../../src/lab/simulator/world.ts'
 import { wrapMesh } from '../../../../src/messaging/wrap-mesh.ts'
-import { simulate } from '../../../../src/research/simulator/world.ts'
 
 test('a restarted peer repeats its earlier message, and publishes nothing that is not on disk', async (t) => {
   const data = await mkdtemp(join(tmpdir(), 'medoid-sent-'))

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RequestedModels } from '../../../../src/daemon/recovery/requested-models.ts'
-import { VirtualClock } from '../../../../src/research/simulator/virtual-clock.ts'
+import { VirtualClock } from '../../../../src/lab/simulator/virtual-clock.ts'
 
 const steps = 100
 const own = { step: 10, parameters: Float32Array.of(0) }

@@ -2,7 +2,7 @@
 
 import { attestationOf } from '../../../../src/daemon/recovery/model-digest.ts'
 import type { StepModel } from '../../../../src/daemon/recovery/model-source.ts'
-import type { SavedStart } from '../../../../src/local-steps/saved/open-resuming.ts'
+import type { SavedStart } from '../../../../src/daemon/saved-rounds/open-resuming.ts'
 import type { Clock } from '../../../../src/messaging/mesh.ts'
 import { answered, failed } from '../../../../src/peer/membership/json-call.ts'
 

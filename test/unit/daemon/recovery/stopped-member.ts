@@ -6,19 +6,19 @@ import type { StepModel } from '../../../../src/daemon/recovery/model-source.ts'
 import { openRecovery } from '../../../../src/daemon/recovery/open-recovery.ts'
 import type { OpenRecoveryOptions } from '../../../../src/daemon/recovery/recovery-inputs.ts'
 import { ServedModels } from '../../../../src/daemon/recovery/served-models.ts'
-import { answered } from '../../../../src/peer/membership/json-call.ts'
-import { readCheckpoint, writeCheckpoint } from '../../../../src/state/checkpoint.ts'
+import { readCheckpoint, writeCheckpoint } from '../../../../src/daemon/state/checkpoint.ts'
 import {
   readReservation,
   type StoredMembership,
   writeReservation,
-} from '../../../../src/state/state-directory.ts'
-import { resolveSwarm } from '../../../../src/swarm-file/resolve-swarm.ts'
-import type { SwarmInput } from '../../../../src/swarm-file/swarm-schema.ts'
+} from '../../../../src/daemon/state/state-directory.ts'
+import { answered } from '../../../../src/peer/membership/json-call.ts'
+import { resolveSwarm } from '../../../../src/settings/swarm-file/resolve-swarm.ts'
+import type { SwarmInput } from '../../../../src/settings/swarm-file/swarm-schema.ts'
 import { Cleanup } from '../../../../src/util/cleanup.ts'
 import { createLog } from '../../../../src/util/log.ts'
 import { initSwarm, likeScript } from '../../../harness/init-swarm.ts'
-import { begun, openStateDirectory } from '../../local-steps/saved/state-directory.ts'
+import { begun, openStateDirectory } from '../saved-rounds/state-directory.ts'
 import { members } from './saved-start.ts'
 
 export const run = 'ab'.repeat(16)

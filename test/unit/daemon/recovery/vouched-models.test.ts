@@ -3,8 +3,8 @@ import { type TestContext, test } from 'node:test'
 import { modelBytes } from '../../../../src/daemon/recovery/handover.ts'
 import { ServedModels } from '../../../../src/daemon/recovery/served-models.ts'
 import { VouchedModels, type VouchedModelsOptions } from '../../../../src/daemon/recovery/vouched-models.ts'
-import type { Statement } from '../../../../src/record/statement.ts'
-import { VirtualClock } from '../../../../src/research/simulator/virtual-clock.ts'
+import { VirtualClock } from '../../../../src/lab/simulator/virtual-clock.ts'
+import type { Statement } from '../../../../src/results/record/statement.ts'
 import { silentLog } from '../../../../src/util/log.ts'
 
 const steps = 10

@@ -5,9 +5,9 @@ import {
   publishReserved,
   recordStartBeforePublishing,
 } from '../../../../src/daemon/recovery/write-then-sign.ts'
+import { simulate } from '../../../../src/lab/simulator/world.ts'
 import { bytes } from '../../../../src/messaging/codec.ts'
 import type { Mesh, Tag } from '../../../../src/messaging/mesh.ts'
-import { simulate } from '../../../../src/research/simulator/world.ts'
 
 const word = Uint8Array.of(1)
 const tagAt = (step: number, round = 0) => ({ step, phase: 'note', kind: 'word', round })

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import type { KnownSwarm } from '../../../../src/daemon/membership/find-swarm.ts'
 import { checkOwnLearner } from '../../../../src/daemon/start/check-settings.ts'
 import { Trainer } from '../../../../src/model/trainer/trainer.ts'
-import { resolveSwarm } from '../../../../src/swarm-file/resolve-swarm.ts'
+import { resolveSwarm } from '../../../../src/settings/swarm-file/resolve-swarm.ts'
 import { silentLog } from '../../../../src/util/log.ts'
 
 const factsOf = (digit: string) => ({ classes: { digest: digit.repeat(64), sketch: [] } })

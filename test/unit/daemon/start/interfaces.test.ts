@@ -1,18 +1,18 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { members } from '../../../../src/commands/swarm/members.ts'
+import { members } from '../../../../src/cli/swarm/members.ts'
 import {
   type InterfaceOptions,
   listenAddresses,
   refuseOpenNetwork,
 } from '../../../../src/daemon/start/interfaces.ts'
+import { openKey } from '../../../../src/daemon/state/key.ts'
+import { makeStateDirectory } from '../../../../src/daemon/state/state-directory.ts'
 import { createHost } from '../../../../src/peer/host/host.ts'
 import { type Identity, newIdentity } from '../../../../src/peer/identity.ts'
 import { fetchDocument } from '../../../../src/peer/membership/admission-client.ts'
-import { openKey } from '../../../../src/state/key.ts'
-import { makeStateDirectory } from '../../../../src/state/state-directory.ts'
-import { resolveSwarm } from '../../../../src/swarm-file/resolve-swarm.ts'
-import type { SwarmInput } from '../../../../src/swarm-file/swarm-schema.ts'
+import { resolveSwarm } from '../../../../src/settings/swarm-file/resolve-swarm.ts'
+import type { SwarmInput } from '../../../../src/settings/swarm-file/swarm-schema.ts'
 import { silentLog } from '../../../../src/util/log.ts'
 import { founding, LocalPeer, LocalSwarm } from '../local-swarm.ts'
 

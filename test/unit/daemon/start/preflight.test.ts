@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { runDaemon } from '../../../../src/daemon/daemon.ts'
 import { checkOwnData } from '../../../../src/daemon/start/preflight.ts'
-import { resolveSwarm } from '../../../../src/swarm-file/resolve-swarm.ts'
+import { resolveSwarm } from '../../../../src/settings/swarm-file/resolve-swarm.ts'
 import { folderOf } from '../../../releases/releases.ts'
 
 test('a peer whose data cannot be read ends before it can be admitted to a swarm', async () => {

@@ -5,9 +5,9 @@ import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, test } from 'node:test'
+import { type Lock, takeLock } from '../../../../src/daemon/state/state-directory.ts'
 import { askStatus, type ControlSocket, serveControl } from '../../../../src/daemon/status/control-socket.ts'
-import { type Lock, takeLock } from '../../../../src/state/state-directory.ts'
-import type { DaemonStatus } from '../../../../src/status/status.ts'
+import type { DaemonStatus } from '../../../../src/results/status/status.ts'
 
 const status: DaemonStatus = {
   pid: 1,

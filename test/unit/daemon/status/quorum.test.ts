@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { QuorumMonitor } from '../../../../src/daemon/status/quorum.ts'
 import { createLog } from '../../../../src/util/log.ts'
-import { swarm } from '../../research/simulator/small-swarm.ts'
+import { swarm } from '../../lab/simulator/small-swarm.ts'
 import { threeMemberTracker } from '../three-member-tracker.ts'
 
 const standing = 'n = 4, f = 1, u = 0: practical'

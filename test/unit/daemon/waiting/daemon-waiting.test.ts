@@ -1,4 +1,4 @@
-/** What a daemon tells its rounds about the members, by src/waiting/README.md. */
+/** What a daemon tells its rounds about the members, by src/messaging/waiting/README.md. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {
@@ -8,7 +8,7 @@ import {
 } from '../../../../src/daemon/waiting/daemon-waiting.ts'
 import { Quorums } from '../../../../src/messaging/quorums.ts'
 import { systemClock } from '../../../../src/peer/base/system.ts'
-import { delta, L, limited, times, unlimited, X, Y } from '../../waiting/example-times.ts'
+import { delta, L, limited, times, unlimited, X, Y } from '../../messaging/waiting/example-times.ts'
 import { type Claims, members, patienceWith, recordedWarnings, usualSize, waitForD } from './example-swarm.ts'
 
 const readyTimeoutMs = 45_000

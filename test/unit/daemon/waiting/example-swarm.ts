@@ -1,10 +1,10 @@
 /** The view of member a in a swarm of a to d, with f = 1. */
 import { WaitWarnings } from '../../../../src/daemon/waiting/wait-warnings.ts'
+import { VirtualClock } from '../../../../src/lab/simulator/virtual-clock.ts'
 import { Patience, type WorkClaim } from '../../../../src/messaging/deadlines/patience.ts'
-import { VirtualClock } from '../../../../src/research/simulator/virtual-clock.ts'
+import type { Wait } from '../../../../src/messaging/waiting/round-wait.ts'
 import { type LogFields, silentLog } from '../../../../src/util/log.ts'
-import type { Wait } from '../../../../src/waiting/round-wait.ts'
-import { L, X } from '../../waiting/example-times.ts'
+import { L, X } from '../../messaging/waiting/example-times.ts'
 
 export const members = [...'abcd']
 export const usualSize = 100

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { openWaiting, readVotes } from '../../../../src/daemon/run/open-waiting.ts'
 import { MemberHistories } from '../../../../src/daemon/status/member-history.ts'
-import { resolveSwarm } from '../../../../src/swarm-file/resolve-swarm.ts'
+import { resolveSwarm } from '../../../../src/settings/swarm-file/resolve-swarm.ts'
 import { silentLog } from '../../../../src/util/log.ts'
 import { members } from './example-swarm.ts'
 

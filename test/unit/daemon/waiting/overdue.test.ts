@@ -1,8 +1,17 @@
-/** The expected values are those of src/waiting/README.md, "Who is awaited". f is 1. */
+/** The expected values are those of src/messaging/waiting/README.md, "Who is awaited". f is 1. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type OwnTraining, overdueAfterMs } from '../../../../src/daemon/waiting/overdue.ts'
-import { delta, L, limited, never, times, unlimited, wishing, Y } from '../../waiting/example-times.ts'
+import {
+  delta,
+  L,
+  limited,
+  never,
+  times,
+  unlimited,
+  wishing,
+  Y,
+} from '../../messaging/waiting/example-times.ts'
 
 const minute = 60_000
 const trained = (longestMs: number | undefined, isOvertaken = false) => ({ longestMs, isOvertaken })

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { OwnClaim, type OwnClaimOptions, type OwnRounds } from '../../../../src/daemon/waiting/own-claim.ts'
-import { WorkTimer } from '../../../../src/waiting/work-timer.ts'
+import { WorkTimer } from '../../../../src/messaging/waiting/work-timer.ts'
 
 const training = { step: 2, isLoading: false, isTakingPart: true, isDone: false }
 const loading = { ...training, isLoading: true, isTakingPart: false }

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type WaitSource, WaitStatus } from '../../../../src/daemon/status/wait-status.ts'
-import type { Wait } from '../../../../src/waiting/round-wait.ts'
-import { L, never, X } from '../../waiting/example-times.ts'
+import type { Wait } from '../../../../src/messaging/waiting/round-wait.ts'
+import { L, never, X } from '../../messaging/waiting/example-times.ts'
 import { type Claims, patienceWith, waitForD } from './example-swarm.ts'
 
 const statusOf = (rounds: Partial<WaitSource>, claims: Claims = {}) =>

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { WorkClaim } from '../../../../src/messaging/deadlines/patience.ts'
-import type { Wait } from '../../../../src/waiting/round-wait.ts'
-import { L, X } from '../../waiting/example-times.ts'
+import type { Wait } from '../../../../src/messaging/waiting/round-wait.ts'
+import { L, X } from '../../messaging/waiting/example-times.ts'
 import { patienceWith, recordedWarnings, usualSize, waitForD } from './example-swarm.ts'
 
 const T = 20_000

@@ -7,7 +7,7 @@ import { inputScaler } from '../../../../src/data/kinds/array-scales.ts'
 import { openLocalData } from '../../../../src/data/open-data.ts'
 import { poisoned } from '../../../../src/data/sampling/poison.ts'
 import { emptySummary } from '../../../../src/data/shared-facts.ts'
-import { arrayFolder } from '../../commands/trained-models.ts'
+import { arrayFolder } from '../../cli/trained-models.ts'
 
 type Arrays = Parameters<typeof arrayFolder>[0]
 const x = Float32Array.of(1, 2, 3, 4, 5, 6)

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { uniform } from '../../../../src/lab/simulator/links.ts'
 import { bytes } from '../../../../src/messaging/codec.ts'
 import { exchange, synchronousWait } from '../../../../src/messaging/exchange.ts'
 import type { Mesh } from '../../../../src/messaging/mesh.ts'
-import { uniform } from '../../../../src/research/simulator/links.ts'
-import { note, swarm } from '../../research/simulator/small-swarm.ts'
+import { note, swarm } from '../../lab/simulator/small-swarm.ts'
 
 const hour = 3_600_000
 

@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { parseAttack } from '../../../../src/attack/parse-attack.ts'
+import { constant, type Latency, uniform } from '../../../../src/lab/simulator/links.ts'
 import { bytes } from '../../../../src/messaging/codec.ts'
 import { exchange, synchronousWait } from '../../../../src/messaging/exchange.ts'
 import type { Mesh, Tag } from '../../../../src/messaging/mesh.ts'
-import { constant, type Latency, uniform } from '../../../../src/research/simulator/links.ts'
 import { seededRandom } from '../../../../src/util/prng.ts'
-import { swarm } from '../../research/simulator/small-swarm.ts'
+import { swarm } from '../../lab/simulator/small-swarm.ts'
 
 const never = Number.POSITIVE_INFINITY
 

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict'
 import { getEventListeners } from 'node:events'
 import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
+import { uniform } from '../../../../src/lab/simulator/links.ts'
 import { bytes } from '../../../../src/messaging/codec.ts'
 import { movableTimer } from '../../../../src/messaging/deadlines/adaptive-deadline.ts'
 import { maxStretch, Patience, type WorkClaim } from '../../../../src/messaging/deadlines/patience.ts'
 import { exchange, synchronousWait } from '../../../../src/messaging/exchange.ts'
 import type { Mesh } from '../../../../src/messaging/mesh.ts'
-import { uniform } from '../../../../src/research/simulator/links.ts'
-import { note, swarm } from '../../research/simulator/small-swarm.ts'
+import { note, swarm } from '../../lab/simulator/small-swarm.ts'
 
 const minute = 60_000
 const hour = 60 * minute

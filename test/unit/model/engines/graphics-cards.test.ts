@@ -4,7 +4,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
-import { applyDeviceFlags } from '../../../../src/commands/shared/devices.ts'
+import { applyDeviceFlags } from '../../../../src/cli/shared/devices.ts'
 import { findGraphicsCards } from '../../../../src/model/engines/graphics-cards.ts'
 
 /** Returns the cards of a Linux machine with these files. Its programs are those in `bin`. */

@@ -11,7 +11,7 @@ import { createLearner } from '../../../../src/model/create/create-learner.ts'
 import type { LearnerData, LearnerOptions } from '../../../../src/model/learner-options.ts'
 import { openPrivateGradients, openPrivateNetwork } from '../../../../src/model/private/private-learner.ts'
 import { openSamples } from '../../../../src/model/training/open-training.ts'
-import { resolveSwarm } from '../../../../src/swarm-file/resolve-swarm.ts'
+import { resolveSwarm } from '../../../../src/settings/swarm-file/resolve-swarm.ts'
 import { seededRandom } from '../../../../src/util/prng.ts'
 
 async function folderWith(t: TestContext, files: Readonly<Record<string, string>>): Promise<string> {

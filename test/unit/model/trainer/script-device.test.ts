@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { MemberLogs } from '../../../../src/commands/rehearsal/member-logs.ts'
+import { MemberLogs } from '../../../../src/lab/rehearsal/member-logs.ts'
 import { startTrainer } from '../../../../src/model/trainer/trainer.ts'
 import { createLog } from '../../../../src/util/log.ts'
 import { normalisedTrainer } from './line-trainer.ts'

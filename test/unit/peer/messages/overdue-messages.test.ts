@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { uniform } from '../../../../src/lab/simulator/links.ts'
 import type { Mesh } from '../../../../src/messaging/mesh.ts'
 import { OverdueMessages } from '../../../../src/peer/messages/overdue-messages.ts'
-import { uniform } from '../../../../src/research/simulator/links.ts'
-import { swarm } from '../../research/simulator/small-swarm.ts'
+import { swarm } from '../../lab/simulator/small-swarm.ts'
 
 const never = Number.POSITIVE_INFINITY
 const times = (count: number, at: (i: number) => number) => Array.from({ length: count }, (_, i) => at(i))

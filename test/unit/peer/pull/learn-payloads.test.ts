@@ -5,7 +5,7 @@ import { f32 } from '../../../../src/messaging/codec.ts'
 import { collect, exchange } from '../../../../src/messaging/exchange.ts'
 import { systemClock } from '../../../../src/peer/base/system.ts'
 import { heapMemory, type PayloadMemory } from '../../../../src/peer/pull/payload.ts'
-import { resolveSwarm } from '../../../../src/swarm-file/resolve-swarm.ts'
+import { resolveSwarm } from '../../../../src/settings/swarm-file/resolve-swarm.ts'
 import {
   connect,
   connectAll,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { VirtualClock } from '../../../../src/lab/simulator/virtual-clock.ts'
 import { maxIdleMs, untilNeeded } from '../../../../src/peer/pull/left-out-payloads.ts'
-import { VirtualClock } from '../../../../src/research/simulator/virtual-clock.ts'
 
 const never = Number.POSITIVE_INFINITY
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Envelope } from '../../../../src/gossip/announcement.ts'
-import { positionTags } from '../../../../src/local-steps/updates/fetch-position.ts'
 import type { Payload } from '../../../../src/peer/pull/payload.ts'
 import { RunningDownloads } from '../../../../src/peer/pull/running-downloads.ts'
+import { positionTags } from '../../../../src/protocols/local-steps/updates/fetch-position.ts'
 
 const answer = (from: string, content = 0): Envelope => ({
   rosterDigest: new Uint8Array(32),

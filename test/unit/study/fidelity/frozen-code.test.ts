@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { mkdir, readdir, readFile, realpath, rename, rm, symlink, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { checkTrainerCommand } from '../../../../src/commands/study/up-options.ts'
+import { checkTrainerCommand } from '../../../../src/cli/study/up-options.ts'
 import { startTrainer } from '../../../../src/model/trainer/trainer.ts'
 import { findBypass } from '../../../../src/study/fidelity/trainer-command.ts'
 import {
@@ -18,7 +18,7 @@ import {
 import { runPaths } from '../../../../src/study/study-directory.ts'
 import { sha256, toHex } from '../../../../src/util/digest.ts'
 import { silentLog } from '../../../../src/util/log.ts'
-import { temporaryFolder } from '../../commands/swarm/dry-up.ts'
+import { temporaryFolder } from '../../cli/swarm/dry-up.ts'
 import { withPython } from '../../model/trainer/line-trainer.ts'
 
 const script = `

@@ -1,5 +1,5 @@
 /** Votes for tests: those of operators at mock sites, and signed ones that a dishonest founder might hold. */
-import { type StudyMembersFlags, studyMembers } from '../../../../src/commands/study/members.ts'
+import { type StudyMembersFlags, studyMembers } from '../../../../src/cli/study/members.ts'
 import { readStudyHistory } from '../../../../src/study/history.ts'
 import { changedStudy } from '../../../../src/study/membership/changed-study.ts'
 import {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { studyLines } from '../../../../src/commands/study/list.ts'
-import { siteListShortener } from '../../../../src/dashboard/study/short-lists.ts'
-import { withJoinedSettings } from '../../../../src/dashboard/study/table-layout.ts'
-import { metricTable, runsTable } from '../../../../src/dashboard/study/tables.ts'
+import { studyLines } from '../../../../src/cli/study/list.ts'
+import { siteListShortener } from '../../../../src/results/dashboard/study/short-lists.ts'
+import { withJoinedSettings } from '../../../../src/results/dashboard/study/table-layout.ts'
+import { metricTable, runsTable } from '../../../../src/results/dashboard/study/tables.ts'
 import { drawFoldPlot } from '../../../../src/study/results/fold-plot.ts'
 import { largeStudy } from './large-study.ts'
 

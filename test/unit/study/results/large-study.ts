@@ -1,5 +1,5 @@
 /** A made-up study of 71 sites and eight varied settings: two learning rates with three seeds, an evaluation and folds. */
-import type { ComparedRun, SiteInRun, StudyResults } from '../../../../src/dashboard/study/results.ts'
+import type { ComparedRun, SiteInRun, StudyResults } from '../../../../src/results/dashboard/study/results.ts'
 
 const names = Array.from({ length: 71 }, (_, i) => `hospital-${i + 1}`)
 const rounds = 20

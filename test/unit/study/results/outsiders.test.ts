@@ -1,7 +1,7 @@
 /** In an evaluation, a site is held out if its data have not trained the model. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { ComparedRun } from '../../../../src/dashboard/study/results.ts'
+import type { ComparedRun } from '../../../../src/results/dashboard/study/results.ts'
 import type { StudyRequest, StudyRun } from '../../../../src/study/history.ts'
 import { compareRun } from '../../../../src/study/results/compare-run.ts'
 import type { Study } from '../../../../src/study/study-file.ts'

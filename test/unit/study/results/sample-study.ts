@@ -1,13 +1,13 @@
 /** A made-up study of three sites, as Aachen knows it. Each run has 10 rounds. */
 
-import type { ComparedRun, StudyResults } from '../../../../src/dashboard/study/results.ts'
-import { countRounds, type Rounds } from '../../../../src/record/rounds.ts'
-import type { DaemonStatus } from '../../../../src/status/status.ts'
+import type { ComparedRun, StudyResults } from '../../../../src/results/dashboard/study/results.ts'
+import { countRounds, type Rounds } from '../../../../src/results/record/rounds.ts'
+import type { DaemonStatus } from '../../../../src/results/status/status.ts'
 import type { StudyRun } from '../../../../src/study/history.ts'
 import { compareRun } from '../../../../src/study/results/compare-run.ts'
 import type { RunEvidence } from '../../../../src/study/results/run-evidence.ts'
 import { parseStudyFile } from '../../../../src/study/study-file.ts'
-import { statusOf } from '../../dashboard/sample-swarm.ts'
+import { statusOf } from '../../results/dashboard/sample-swarm.ts'
 
 export const aachen = '12D3KooWRm7GvpnnYTsFmiYpvRJh66bmBdHAREnRSkheS3n742U6'
 export const bonn = '12D3KooWNoeonJmnXVCtDk9KERYHPafRH1rwrcgptcMJE1NJLg8A'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { runsTable } from '../../../../src/dashboard/study/tables.ts'
-import type { Rounds } from '../../../../src/record/rounds.ts'
+import { runsTable } from '../../../../src/results/dashboard/study/tables.ts'
+import type { Rounds } from '../../../../src/results/record/rounds.ts'
 import { entryOf, evidenceOf, resultsOf, rowOf, testimony } from './sample-study.ts'
 
 /** The column "trained by" of a run that has failed after `step`, without a signed record. */

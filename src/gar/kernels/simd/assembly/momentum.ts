@@ -1,4 +1,4 @@
-/** The step of src/local-steps/optimiser/optimiser-passes.ts, which has the formulas and the same bits. */
+/** The step of src/protocols/local-steps/optimiser/optimiser-passes.ts, which has the formulas and the same bits. */
 
 /**
  * Overwrites `start` with the rule's result, and `model` with the new model. `nextLead` may be `lead`.

@@ -1,0 +1,113 @@
+/** Options that several commands share: how a peer finds its swarm, and `--set`. */
+
+import { parse } from 'yaml'
+import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
+import type { DaemonOptions } from '../../daemon/start/options.ts'
+import { parseInvitation } from '../../peer/network/invitation.ts'
+import { readSwarmFile } from '../../settings/swarm-file/swarm-file.ts'
+import type { CodedError } from '../../util/coded-error.ts'
+import { commandError } from '../../util/command-errors.ts'
+import { type BestMetric, parseBestMetric } from '../state/best-round.ts'
+
+export interface OriginFlags {
+  /** A swarm file. */
+  readonly swarm?: string
+  /** An invitation, or multiaddrs of members. */
+  readonly join?: string
+  readonly swarmId?: string
+  /** Whether to use multicast DNS in the local network. */
+  readonly mdns?: boolean
+}
+
+/** The options with which a member limits what a private swarm may cost it. */
+export type PrivacyFlags = Pick<DaemonOptions, 'epsilon' | 'budget' | 'ledger' | 'unit'>
+
+/**
+ * Decides from the flags whether this peer founds a swarm, joins one, or resumes its earlier one.
+ *
+ * @throws COMMAND_CONFLICT, COMMAND_BAD_OPTION, PEER_BAD_ADDRESS; SWARM_* if the file is invalid
+ */
+export async function readOrigin({ swarm, join, swarmId, mdns }: OriginFlags): Promise<SwarmOrigin> {
+  if (swarm !== undefined && join !== undefined)
+    throw commandError({ code: 'COMMAND_CONFLICT', options: '--swarm and --join' })
+  if (swarmId !== undefined && !/^[0-9a-f]{64}$/.test(swarmId)) {
+    const allowed = '64 hexadecimal digits, as medoid init prints them'
+    throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--swarm-id', value: swarmId, allowed })
+  }
+  if (swarm !== undefined) return { kind: 'found', swarm: await readSwarmFile(swarm) }
+  if (join === undefined)
+    return mdns && swarmId !== undefined ? { kind: 'join', address: '', swarmId } : { kind: 'resume' }
+  const invitation = { ...(swarmId !== undefined && { swarmId }), ...parseInvitation(join) }
+  if (swarmId !== undefined && invitation.swarmId !== swarmId)
+    throw commandError({ code: 'COMMAND_CONFLICT', options: '--swarm-id and an invitation to another swarm' })
+  return { kind: 'join', ...invitation }
+}
+
+/** Returns a warning for each part of `--join` that `readOrigin` leaves out. @throws PEER_BAD_ADDRESS */
+export function joinWarnings({ join }: OriginFlags): CodedError[] {
+  const warnings: CodedError[] = []
+  if (join !== undefined) parseInvitation(join, (warning) => warnings.push(warning))
+  return warnings
+}
+
+/**
+ * Parses one `--set name=value`. The value is YAML, as in a swarm file: `late=0` gives a number, `peers=[a, b]` a list.
+ *
+ * @param example a valid assignment, for the error message
+ * @throws COMMAND_BAD_OPTION
+ */
+export function parseAssignment(text: string, example: string): { name: string; value: unknown } {
+  const at = text.indexOf('=')
+  const name = text.slice(0, at)
+  const refuse = (allowed: string) =>
+    commandError({ code: 'COMMAND_BAD_OPTION', option: '--set', value: text, allowed })
+  if (at < 1 || name.endsWith('.')) throw refuse(`SETTING=VALUE, as in ${example}`)
+  try {
+    return { name, value: parse(text.slice(at + 1)) }
+  } catch {
+    throw refuse('SETTING=VALUE with a value in YAML. Put quotes around a text with special characters')
+  }
+}
+
+type Section = Record<string, unknown>
+
+/** Turns assignments such as `training.steps=200` into nested settings, which override `base`. */
+export function applyAssignments(assignments: readonly string[], base: object = {}): Section {
+  // Objects without a prototype, so that a name such as `__proto__` is an ordinary key.
+  const section = (): Section => Object.create(null)
+  const settings = Object.assign(section(), base)
+  for (const text of assignments) {
+    const { name: path, value } = parseAssignment(text, 'n=7')
+    const names = path.split('.')
+    const last = names.pop() as string
+    let inner = settings
+    for (const name of names) {
+      inner[name] = Object.assign(section(), isSection(inner[name]) && inner[name])
+      inner = inner[name] as Section
+    }
+    inner[last] = value
+  }
+  return settings
+}
+
+function isSection(value: unknown): value is Section {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
+}
+
+/** Reads `--metric`. @throws DAEMON_BAD_METRIC */
+export const readMetricOption = ({
+  metric,
+}: {
+  readonly metric?: string | undefined
+}): BestMetric | undefined => (metric === undefined ? undefined : parseBestMetric(metric))
+
+/** @throws COMMAND_CONFLICT */
+export function checkPersonalise({
+  personalise,
+  own,
+  baseline,
+}: Readonly<Partial<Record<'personalise' | 'own' | 'baseline', boolean | undefined>>>): void {
+  const other = own === false ? '--no-own' : baseline && '--baseline'
+  if (personalise && other)
+    throw commandError({ code: 'COMMAND_CONFLICT', options: `--personalise and ${other}` })
+}
