@@ -1,9 +1,9 @@
 /** The methods that are compared. Each is a change to the settings that `medoid init` writes for a task. */
 
-import { applyAssignments } from '../../src/daemon/launch/origin-options.ts'
 import { parseServerOptimiser } from '../../src/protocols/parse-optimiser.ts'
 import type { LearnRule } from '../../src/settings/choices.ts'
 import { chosenOptimiser, type DefenceSettings } from '../../src/settings/defences.ts'
+import { applyAssignments } from '../../src/settings/init/assignments.ts'
 import { contractingRules } from '../../src/settings/init/learn-flag.ts'
 import { withFlagDefaults } from '../../src/settings/init/new-swarm.ts'
 import { withSettings } from '../../src/util/settings-table.ts'

@@ -7,184 +7,117 @@ import { fileURLToPath } from 'node:url'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 
-/**
- * The files of local steps that only a daemon runs. They use its disk and its connections, so they count as a folder of
- * their own. The protocol itself gets them through two interfaces, and cannot import them.
- */
-const daemonSide =
-  /^src\/local-steps\/(?:saved\/(?!interfaces)|returning\/(?:common-base|entry-round|exact-returns|recent-rounds))/
-
 /** Every folder of `src` and the folders whose values it may import. A folder that is not here may not exist. */
 const mayImport: Readonly<Record<string, readonly string[]>> = {
   util: [],
   messaging: ['util'],
-  waiting: ['messaging', 'util'],
   gar: ['util'],
   data: ['gar', 'util'],
-  scores: ['data', 'util'],
   privacy: ['data', 'util'],
   model: ['data', 'gar', 'privacy', 'util'],
-  settings: ['agreement', 'attack', 'data', 'gar', 'model', 'privacy', 'protocols', 'util'],
+  client: ['model', 'util'],
   attack: ['gar', 'messaging', 'util'],
   agreement: ['gar', 'messaging', 'util'],
-  protocols: ['agreement', 'gar', 'messaging', 'util', 'waiting'],
-  'local-steps': ['agreement', 'gar', 'messaging', 'protocols', 'util', 'waiting'],
-  'local-steps in a daemon': [
-    'local-steps',
-    'messaging',
-    'model',
-    'peer',
-    'privacy',
-    'protocols',
-    'state',
-    'swarm-file',
-    'util',
-  ],
+  protocols: ['agreement', 'gar', 'messaging', 'util'],
   gossip: ['messaging', 'util'],
   peer: ['gossip', 'messaging', 'util'],
-  record: ['data', 'gossip', 'messaging', 'model', 'peer', 'util'],
-  'research/protocols': ['agreement', 'gar', 'messaging', 'protocols', 'util'],
-  'research/simulator': ['messaging', 'util'],
-  research: [
+  settings: [
     'agreement',
     'attack',
     'data',
     'gar',
-    'local-steps',
     'messaging',
     'model',
+    'peer',
     'privacy',
     'protocols',
-    'research/simulator',
-    'scores',
-    'settings',
     'util',
-    'waiting',
   ],
-  status: ['scores', 'util'],
-  'swarm-file': [
+  results: [
     'agreement',
     'data',
-    'gar',
+    'gossip',
     'messaging',
     'model',
     'peer',
     'privacy',
     'protocols',
     'settings',
-    'util',
-  ],
-  state: [
-    'agreement',
-    'data',
-    'gar',
-    'messaging',
-    'model',
-    'peer',
-    'privacy',
-    'protocols',
-    'record',
-    'scores',
-    'settings',
-    'status',
-    'swarm-file',
-    'util',
-  ],
-  project: ['model', 'state', 'util'],
-  baseline: [
-    'agreement',
-    'daemon',
-    'dashboard',
-    'data',
-    'messaging',
-    'model',
-    'privacy',
-    'project',
-    'record',
-    'scores',
-    'settings',
-    'state',
-    'status',
-    'swarm-file',
     'util',
   ],
   daemon: [
     'agreement',
     'attack',
-    'dashboard',
     'data',
     'gar',
     'gossip',
-    'local-steps in a daemon',
     'messaging',
     'model',
     'peer',
     'privacy',
-    'project',
     'protocols',
-    'record',
-    'scores',
+    'results',
     'settings',
-    'state',
-    'status',
-    'swarm-file',
-    'util',
-    'waiting',
-  ],
-  study: [
-    'daemon',
-    'dashboard',
-    'messaging',
-    'peer',
-    'project',
-    'protocols',
-    'record',
-    'research',
-    'settings',
-    'state',
-    'status',
-    'swarm-file',
     'util',
   ],
-  dashboard: ['privacy', 'scores', 'status', 'util'],
-  client: ['model', 'util'],
-  commands: [
+  study: ['daemon', 'messaging', 'peer', 'protocols', 'results', 'settings', 'util'],
+  lab: [
     'agreement',
     'attack',
-    'baseline',
     'daemon',
-    'dashboard',
     'data',
     'gar',
-    'gossip',
-    'local-steps',
-    'local-steps in a daemon',
     'messaging',
     'model',
     'peer',
     'privacy',
-    'project',
     'protocols',
-    'record',
-    'research',
-    'research/simulator',
-    'scores',
+    'results',
     'settings',
-    'state',
-    'status',
     'study',
-    'swarm-file',
     'util',
-    'waiting',
+  ],
+  cli: [
+    'agreement',
+    'attack',
+    'daemon',
+    'data',
+    'gar',
+    'lab',
+    'messaging',
+    'model',
+    'peer',
+    'privacy',
+    'protocols',
+    'results',
+    'settings',
+    'study',
+    'util',
   ],
 }
 
-/** The lists of all protocols, which alone may import one. */
-const protocolLists = ['src/protocols/protocol-table.ts', 'src/protocols/protocol-passes.ts']
-
 /** The subfolders of a folder, from top to bottom. Each imports only those that follow it. */
 const subfolders: Readonly<Record<string, readonly string[]>> = {
-  daemon: ['run', 'waiting', 'start', 'learner', 'attendance', 'membership', 'recovery', 'cost', 'status'],
+  daemon: [
+    'embedded',
+    'launch',
+    'history',
+    'baseline',
+    'round-limit',
+    'run',
+    'waiting',
+    'start',
+    'learner',
+    'attendance',
+    'membership',
+    'recovery',
+    'saved-rounds',
+    'exact-returns',
+    'cost',
+    'status',
+    'project',
+    'state',
+  ],
   peer: ['messages', 'services', 'datagrams', 'membership', 'pull', 'host', 'network', 'base', 'limits'],
   model: [
     'thread',
@@ -199,21 +132,21 @@ const subfolders: Readonly<Record<string, readonly string[]>> = {
     'graph',
   ],
   data: ['kinds', 'folders', 'parts', 'kept', 'tables', 'values', 'sampling', 'formats', 'common'],
-  research: ['conformance', 'report', 'runs', 'scenarios'],
-  commands: [
+  lab: [
     'audit',
-    'verify',
-    'doctor',
-    'support',
-    'study',
-    'research',
-    'swarm',
+    'tracking',
+    'conformance',
+    'sweeps',
     'stress',
     'rehearsal',
-    'models',
-    'waiting',
-    'shared',
+    'report',
+    'runs',
+    'scenarios',
+    'simulator',
   ],
+  results: ['plots', 'dashboard', 'status', 'record', 'scores'],
+  settings: ['init', 'swarm-file', 'defaults'],
+  cli: ['audit', 'verify', 'doctor', 'support', 'study', 'lab', 'swarm', 'models', 'shared'],
   gar: ['threads', 'rules', 'kernels'],
 }
 
@@ -221,19 +154,7 @@ const subfolders: Readonly<Record<string, readonly string[]>> = {
 const sharedTypes: Readonly<Record<string, readonly string[]>> = {
   agreement: ['src/model/learner.ts', 'src/model/flatten.ts'],
   attack: ['src/model/learner.ts', 'src/model/flatten.ts', 'src/data/sampling/poison.ts'],
-  messaging: ['src/waiting/interfaces.ts', 'src/waiting/wait-times.ts'],
-  'swarm-file': ['src/attack/parse-attack.ts'],
-  protocols: [
-    'src/model/learner.ts',
-    'src/model/flatten.ts',
-    'src/local-steps/optimiser/schedule.ts',
-    'src/local-steps/returning/return-service.ts',
-    'src/local-steps/saved/interfaces.ts',
-  ],
-  daemon: ['src/local-steps/saved/interfaces.ts'],
-  'local-steps': ['src/model/learner.ts', 'src/model/flatten.ts'],
-  'research/protocols': ['src/model/learner.ts', 'src/model/flatten.ts'],
-  status: ['src/model/trainer/script-usage.ts'],
+  protocols: ['src/model/learner.ts', 'src/model/flatten.ts'],
 }
 
 /** Packages and built-in modules that only some places may know. */
@@ -248,15 +169,15 @@ const guarded: readonly { readonly what: RegExp; readonly only: RegExp; readonly
     only: /^src\/(?:peer\/|gossip\/gossipsub\.ts$)/,
     why: 'only peer and the set-up of gossipsub know libp2p',
   },
-  { what: /^vega/, only: /^src\/research\/report\/charts\.ts$/, why: 'only charts know Vega' },
+  { what: /^vega/, only: /^src\/results\/plots\/charts\.ts$/, why: 'only charts know Vega' },
   {
     what: /^commander$/,
-    only: /^src\/(?:cli|commands\/\w+\/declare|commands\/shared\/(?:declaration|program-help|short-help))\.ts$/,
+    only: /^src\/(?:cli|cli\/\w+\/declare|cli\/shared\/(?:declaration|program-help|short-help))\.ts$/,
     why: 'argv lives in cli.ts and the declarations',
   },
   {
     what: /^node:|^[a-z@]/,
-    only: /^src\/(?!(?:agreement|gar(?!\/threads)|messaging|waiting|attack|protocols|local-steps(?!\/saved\/(?!interfaces))|research\/(?:protocols|simulator))\/)/,
+    only: /^src\/(?!(?:agreement|gar(?!\/threads)|messaging|attack|protocols|lab\/simulator)\/)/,
     why: 'what a proof speaks about touches nothing but its arguments',
   },
 ]
@@ -268,10 +189,7 @@ interface Import {
 }
 
 /** AssemblyScript is another language: its modules import one another, and nothing here. */
-const otherLanguage = [
-  'src/gar/kernels/simd/assembly/**',
-  'src/research/protocols/two-server/ring/assembly/**',
-]
+const otherLanguage = ['src/gar/kernels/simd/assembly/**', 'src/protocols/papers/two-server/ring/assembly/**']
 const files = globSync('src/**/*.ts', { cwd: root, exclude: otherLanguage }).map((file) =>
   file.replaceAll('\\', '/'),
 )
@@ -289,10 +207,7 @@ function importsOf(file: string): Import[] {
 const imports = files.flatMap(importsOf)
 const isLocal = ({ target }: Import) => target.startsWith('.')
 const resolved = ({ file, target }: Import) => normalize(join(dirname(file), target)).replaceAll('\\', '/')
-const folderOf = (file: string) =>
-  daemonSide.test(file)
-    ? 'local-steps in a daemon'
-    : (/^src\/(research\/(?:protocols|simulator)|[^/]+)\//.exec(file)?.[1] ?? '')
+const folderOf = (file: string) => /^src\/([^/]+)\//.exec(file)?.[1] ?? ''
 
 test('the sources and their imports are found at all', () => {
   assert.ok(files.length > 60, `${files.length} files`)
@@ -319,24 +234,13 @@ test('every local import names a file that exists', () => {
 test('a folder imports only the folders that the table allows', () => {
   const broken = imports.filter(isLocal).filter((item) => {
     const [from, to] = [folderOf(item.file), folderOf(resolved(item))]
-    if (from === '' || from === to || protocolLists.includes(item.file)) return false
+    if (from === '' || from === to) return false
     if (item.typeOnly && sharedTypes[from]?.includes(resolved(item))) return false
     return !mayImport[from]?.includes(to)
   })
   assert.deepEqual(
     broken.map(({ file, target }) => `${file} imports ${target}`),
     [],
-  )
-})
-
-test('local steps import nothing from the daemon, not even a type', () => {
-  const upwards = imports.filter(
-    (item) => item.file.startsWith('src/local-steps/') && folderOf(resolved(item)) === 'daemon',
-  )
-  assert.deepEqual(
-    upwards.map(({ file, target }) => `${file} imports ${target}`),
-    [],
-    'declare an interface in local-steps, and let the daemon implement it',
   )
 })
 
@@ -359,7 +263,7 @@ test('a subfolder imports only the subfolders below it', () => {
 test('cli.ts imports commands, and no source imports an entry point of the package', () => {
   const fromCli = imports.filter((item) => item.file === 'src/cli.ts' && isLocal(item)).map(resolved)
   assert.deepEqual(
-    fromCli.filter((file) => !/^src\/(commands|util)\//.test(file)),
+    fromCli.filter((file) => !/^src\/(cli|util)\//.test(file)),
     [],
   )
   const entryPoints = ['src/index.ts', 'src/protocol.ts', 'src/lab.ts', 'src/client.ts']
@@ -386,10 +290,10 @@ for (const { what, only, why } of guarded)
   })
 
 test('time and chance come from the mesh and from seeds wherever a proof or a replay depends on them', () => {
-  const pure = files.filter(
-    (file) =>
-      /^src\/(agreement|gar|messaging|waiting|attack|protocols|local-steps|research)\//.test(file) &&
-      !daemonSide.test(file),
+  const pure = files.filter((file) =>
+    /^src\/(agreement|gar|messaging|attack|protocols|lab\/(?:conformance|report|runs|scenarios|simulator))\//.test(
+      file,
+    ),
   )
   const broken = pure.filter((file) =>
     /\bMath\.random\b|\bDate\.now\b|\bnew Date\b|\bperformance\.now\b|\bset(?:Timeout|Interval)\(/.test(
@@ -448,23 +352,13 @@ test('the client loads no package, so a script has only its own TensorFlow.js', 
   )
 })
 
-test('only the commands for scenarios and conformance load the simulations', () => {
-  // Stress tests and studies draw charts and compare sites, which needs no other part of research/. Every daemon loads
-  // the table of protocols.
-  const standalone = ['charts', 'series-styles', 'sites/compare-sites', 'sites/odd-site-advice'].map(
-    (name) => `src/research/report/${name}.ts`,
-  )
-  const simulationsIn = (file: string) =>
-    [...loadedBy(file)].filter(
-      (loaded) =>
-        ['research', 'research/simulator'].includes(folderOf(loaded)) && !standalone.includes(loaded),
-    )
-  assert.notDeepEqual(simulationsIn('src/commands/research/simulate.ts'), [])
-  const product = files.filter((file) =>
-    /^src\/commands\/(?!research\/)|\/research\/aggregate\.ts$/.test(file),
-  )
-  assert.ok(product.includes('src/commands/swarm/up.ts'))
-  for (const file of product) assert.deepEqual(simulationsIn(file), [], file)
+test('only the commands for scenarios and conformance load the simulator', () => {
+  const simulatorIn = (file: string) =>
+    [...loadedBy(file)].filter((loaded) => /^src\/lab\/(?:runs|scenarios|simulator)\//.test(loaded))
+  assert.notDeepEqual(simulatorIn('src/cli/lab/declare.ts'), [])
+  const product = files.filter((file) => /^src\/cli\/(?!lab\/)|\/lab\/aggregate\.ts$/.test(file))
+  assert.ok(product.includes('src/cli/swarm/up.ts'))
+  for (const file of product) assert.deepEqual(simulatorIn(file), [], file)
 })
 
 test("only internals.ts reaches into libp2p's private fields", () => {

@@ -1,11 +1,11 @@
 /** `medoid data`: checks a member's own data before it joins a swarm. */
 
 import { daemonError } from '../../daemon/errors.ts'
-import { parseAssignment } from '../../daemon/launch/origin-options.ts'
 import { checkData, renderDataReport } from '../../data/check-data.ts'
 import { type DataSettings, dataSettings, mnistSettings } from '../../data/data-settings.ts'
 import { keepTables } from '../../data/kept/kept-tables.ts'
 import { guessKind } from '../../data/open-data.ts'
+import { parseAssignment } from '../../settings/init/assignments.ts'
 import { isolatesRecords } from '../../settings/swarm-file/private-swarm.ts'
 import type { ResolvedSwarm } from '../../settings/swarm-file/resolve-swarm.ts'
 import { readSwarmFile } from '../../settings/swarm-file/swarm-file.ts'

@@ -1,7 +1,7 @@
 /** `medoid study add`, `cancel` and `resume`. */
 
-import { parseAssignment } from '../../daemon/launch/origin-options.ts'
 import { type ConfigValue, configValueSchema } from '../../settings/config.ts'
+import { parseAssignment } from '../../settings/init/assignments.ts'
 import { idleSettingFlags } from '../../study/fidelity/varied-settings.ts'
 import { readStudyHistory, type StudyHistory, type StudyRun } from '../../study/history.ts'
 import { addRuns, cancelRuns, type RunBatch, resumeQueue } from '../../study/queue.ts'

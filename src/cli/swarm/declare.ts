@@ -1,7 +1,6 @@
 /** The arguments, options and help texts of the commands that run a swarm. An action loads its code only when it runs. */
 
 import { Argument, type Command, Option } from 'commander'
-import type { OpenFlags } from '../../daemon/history/page.ts'
 import { exampleTrainer } from '../../model/trainer/script-language.ts'
 import { founderDirectory, learnRules, modelChoices, studyDirectory } from '../../settings/choices.ts'
 import { logFormats, logLevels } from '../../util/log.ts'
@@ -26,6 +25,7 @@ import type { DemoFlags } from './demo.ts'
 import type { InitStudyFlags } from './init-study.ts'
 import type { KeyFlags } from './key.ts'
 import type { MembersFlags } from './members.ts'
+import type { OpenFlags } from './open.ts'
 import type { RehearseFlags } from './rehearse.ts'
 import type { StatusFlags } from './status.ts'
 import type { UpFlags } from './up.ts'
@@ -477,7 +477,7 @@ export function declareOpen(program: Command, { print, signal }: CommandContext)
     .option('--no-browser', 'only print the address')
     .addHelpText('after', examples('medoid open', 'medoid open --data .medoid/peer-1 --no-browser'))
     .action(async (flags: OpenFlags) => {
-      const { open } = await import('../../daemon/history/page.ts')
+      const { open } = await import('./open.ts')
       await open(flags, print, signal)
     })
 }

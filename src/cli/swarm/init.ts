@@ -5,7 +5,6 @@ import { dirname, resolve } from 'node:path'
 import { shortStanding } from '../../agreement/standing-text.ts'
 import { daemonError } from '../../daemon/errors.ts'
 import { chooseStateDirectory } from '../../daemon/launch/choose-state-directory.ts'
-import { applyAssignments } from '../../daemon/launch/origin-options.ts'
 import {
   continuedSettings,
   copyKeyAndModel,
@@ -26,6 +25,7 @@ import { swarmIdOf } from '../../peer/membership/swarm-document.ts'
 import type { LearnRule } from '../../settings/choices.ts'
 import { assumedRecords, defaultEpsilon, shareOfMnist } from '../../settings/defaults/private-training.ts'
 import { missingRampsNote } from '../../settings/defaults/ramps.ts'
+import { applyAssignments } from '../../settings/init/assignments.ts'
 import { continuedSwarm } from '../../settings/init/continued-swarm.ts'
 import { readFactsFile } from '../../settings/init/facts-file.ts'
 import { newSwarm, withFlagDefaults } from '../../settings/init/new-swarm.ts'

@@ -1,6 +1,8 @@
 /** Completes the command line of `up` and `doctor` with the options that the state directory remembers. */
+
 import { resolve } from 'node:path'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
+import { requireOptions } from '../../daemon/state/require-options.ts'
 import type { StoredRunState } from '../../daemon/state/run-state.ts'
 import {
   inheritedMinimum,
@@ -9,8 +11,7 @@ import {
   type RememberedOptions,
   writeOptions,
 } from '../../daemon/state/stored-options.ts'
-import { printable, reasonOf } from '../../util/coded-error.ts'
-import { commandError } from '../../util/command-errors.ts'
+import { reasonOf } from '../../util/coded-error.ts'
 import type { Log } from '../../util/log.ts'
 import { choosesInterfaces } from './network-options.ts'
 
@@ -103,30 +104,8 @@ function mergeNetwork(typed: Network, remembered: Network): Partial<Network> {
   return typed.announce.length > 0 || typed.upnp ? { listen: remembered.listen } : remembered
 }
 
-/** Returns a warning if a program has saved its own options.json in the state directory. */
-export function lostOptionsWarning({ options, directory }: StoredRunState): string | undefined {
-  if (!(options instanceof OverwrittenOptions)) return undefined
-  return `a program has overwritten options.json in ${directory}, so no earlier option is remembered. Give medoid up all options, including any --min-count`
-}
-
 /** Where a script overwrites options.json, the operator relies on a complete command line for each start. */
 function usableOptions(typed: Network, state: StoredRunState, origin: SwarmOrigin) {
   const isComplete = origin.kind !== 'resume' && choosesInterfaces(typed)
   return isComplete && state.options instanceof OverwrittenOptions ? undefined : requireOptions(state)
-}
-
-/**
- * Returns the remembered options, if there are any. No command line replaces damaged ones, because they may have held a
- * minimum count, or kept a port closed.
- *
- * @param option the flag that names the directory
- * @throws COMMAND_BAD_OPTION
- */
-export function requireOptions(
-  { options, directory }: StoredRunState,
-  option = '--data',
-): RememberedOptions | undefined {
-  if (!(options instanceof Error)) return options
-  const allowed = `a directory without a damaged options.json (${printable(reasonOf(options))}). Repair this file, or delete it and give medoid up all options again, including any --min-count`
-  throw commandError({ code: 'COMMAND_BAD_OPTION', option, value: directory, allowed }, { cause: options })
 }

@@ -28,6 +28,7 @@ import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
 import { RoundStop } from '../../daemon/recovery/round-stop.ts'
 import type { DaemonOptions } from '../../daemon/start/options.ts'
 import { checkOutputFile, writeOutputFile } from '../../daemon/state/output-file.ts'
+import { lostOptionsWarning } from '../../daemon/state/require-options.ts'
 import { readRunState, type StoredRunState } from '../../daemon/state/run-state.ts'
 import { makeStateDirectory } from '../../daemon/state/state-directory.ts'
 import { keepTables } from '../../data/kept/kept-tables.ts'
@@ -54,13 +55,7 @@ import {
   withRunToContinue,
 } from './continue-run.ts'
 import { choosesInterfaces, type NetworkFlags, readNetwork } from './network-options.ts'
-import {
-  lostOptionsWarning,
-  recallFlags,
-  recallInterfaces,
-  rememberFlags,
-  rememberWithdrawal,
-} from './remembered-flags.ts'
+import { recallFlags, recallInterfaces, rememberFlags, rememberWithdrawal } from './remembered-flags.ts'
 import { repeatedRunLines } from './repeated-run.ts'
 import { PeerWatch } from './up-watch.ts'
 

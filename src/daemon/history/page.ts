@@ -1,30 +1,23 @@
-/** The page of a run: `up`, `demo` and `simulate` serve it, and `medoid open` shows it in a browser. */
+/** Records a run and serves its dashboard, for `up`, `demo` and `simulate`. */
 
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { existsSync, readdirSync, type Stats, statSync, unwatchFile, watchFile } from 'node:fs'
+import { existsSync, readdirSync, statSync } from 'node:fs'
 import { mkdir, readFile, utimes } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as z from 'zod'
-import { printEarlierRuns } from '../../cli/shared/earlier-runs.ts'
 import type { PageServer } from '../../results/dashboard/dashboard-server.ts'
 import { type RunSource, RunWatcher } from '../../results/dashboard/run-watcher.ts'
 import { RunRecord } from '../../results/status/run-record.ts'
 import { stateRoot } from '../../settings/choices.ts'
-import { isStudyDirectory, studyPaths } from '../../study/study-directory.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
-import { verdictError } from '../baseline/errors.ts'
-import { isPresent } from '../state/damage/unreadable-file.ts'
 import { keepForeignJson } from '../state/foreign-files.ts'
-import { checkStateFormat } from '../state/format.ts'
 import { ignoreSecret } from '../state/ignore-files.ts'
 import { withModelFiles } from './model-files.ts'
 
 export const recordPath = (directory: string) => join(directory, 'runs.sqlite')
-const addressPath = (directory: string) => join(directory, 'page.json')
+export const addressPath = (directory: string) => join(directory, 'page.json')
 
 /** Loads the page server on demand, which saves 7 MB in a peer that serves no page. */
-const loadServer = () => import('../../results/dashboard/dashboard-server.ts')
+export const loadServer = () => import('../../results/dashboard/dashboard-server.ts')
 
 const addressSchema = z.object({
   port: z.int().min(1).max(65_535),
@@ -96,85 +89,12 @@ export async function watchRun(
   }
 }
 
-async function readAddress(path: string): Promise<z.infer<typeof addressSchema> | undefined> {
+export async function readAddress(path: string): Promise<z.infer<typeof addressSchema> | undefined> {
   try {
     return addressSchema.parse(JSON.parse(await readFile(path, 'utf8')))
   } catch {
     return undefined
   }
-}
-
-export interface OpenFlags {
-  /**
-   * The state directory of the peer.
-   * @default the directory of a running peer under `.medoid`. If no peer runs, the directory with the latest run
-   */
-  readonly data?: string
-  /** Whether to start a browser, rather than only print the address. */
-  readonly browser: boolean
-}
-
-/**
- * Prints the address of a peer's page, and opens the page in a browser. If the peer is not running, serves its recorded
- * runs until `signal` aborts or the peer starts again. The directory of a study gets the study's dashboard.
- */
-export async function open(
-  { data, browser }: OpenFlags,
-  print: (line: string) => void,
-  signal: AbortSignal,
-): Promise<void> {
-  const directories = data === undefined ? recentDirectories(activityPath) : [data]
-  const show = (url: string) => {
-    print(url)
-    if (browser) openBrowser(url)
-  }
-  for (const directory of directories) {
-    const address = await readAddress(addressPath(directory))
-    const url = address && `http://127.0.0.1:${address.port}/${address.token}/`
-    if (url !== undefined && (await isLive(url))) return show(url)
-  }
-  const directory = directories.find((directory) => isPresent(activityPath(directory)))
-  if (directory === undefined) {
-    if (await printEarlierRuns(data, print)) return
-    throw verdictError({ code: 'COMMAND_NO_RUNS', data: data ?? stateRoot })
-  }
-  if (isStudyDirectory(directory)) {
-    const { serveStudyDashboard } = await import('../../study/results/dashboard.ts')
-    await using dashboard = await serveStudyDashboard(directory)
-    show(dashboard.url)
-    print(`This dashboard follows the study in ${directory}. Ctrl-C ends only the dashboard.`)
-    if (!signal.aborted) await once(signal, 'abort')
-    return
-  }
-  await checkStateFormat(directory)
-  using record = RunRecord.forReading(recordPath(directory))
-  using watcher = new RunWatcher({ record })
-  const { servePage } = await loadServer()
-  using restart = watchForRestart(directory)
-  const before = await readAddress(addressPath(directory))
-  await using page = await servePage({ watcher, before, renew: (state) => withModelFiles(state, directory) })
-  show(page.url)
-  print(`This dashboard shows the runs that are recorded in ${directory}. Ctrl-C ends it.`)
-  const end = page.port === before?.port ? AbortSignal.any([signal, restart.signal]) : signal
-  if (!end.aborted) await once(end, 'abort')
-  if (!signal.aborted) print(`A run has started in ${directory}, and serves its dashboard at this address.`)
-}
-
-/** `open` uses the peer's own address, so that bookmarks work. A peer that starts asks for it back by touching its file. */
-function watchForRestart(directory: string): Disposable & { readonly signal: AbortSignal } {
-  const restart = new AbortController()
-  const onChange = ({ mtimeMs }: Stats, before: Stats) => {
-    if (mtimeMs > before.mtimeMs) restart.abort()
-  }
-  watchFile(addressPath(directory), { interval: 100 }, onChange)
-  return { signal: restart.signal, [Symbol.dispose]: () => unwatchFile(addressPath(directory), onChange) }
-}
-
-/** Returns the file whose time tells when a peer or a study last worked in `directory`. */
-function activityPath(directory: string): string {
-  if (!isStudyDirectory(directory)) return recordPath(directory)
-  const { status, accepted } = studyPaths(directory)
-  return existsSync(status) ? status : accepted
 }
 
 /** Returns the directories under `.medoid` that hold recorded runs or another file, the most recently written first. */
@@ -184,24 +104,4 @@ export function recentDirectories(fileIn = recordPath): string[] {
     .map((name) => join(stateRoot, name))
     .filter((directory) => existsSync(fileIn(directory)))
     .sort((a, b) => changedMs(b) - changedMs(a))
-}
-
-/** Whether a running peer answers at `url`, and not another `medoid open`, whose run may be an older one. */
-async function isLive(url: string): Promise<boolean> {
-  const { recordHeader } = await loadServer()
-  try {
-    const { ok, headers } = await fetch(url, { signal: AbortSignal.timeout(10_000) })
-    return ok && !headers.has(recordHeader)
-  } catch {
-    return false
-  }
-}
-
-function openBrowser(url: string): void {
-  const commands = { darwin: 'open', win32: 'explorer' } as const
-  const command = commands[process.platform as keyof typeof commands] ?? 'xdg-open'
-  // Where there is no browser, the printed address is enough.
-  spawn(command, [url], { stdio: 'ignore', detached: true })
-    .on('error', () => {})
-    .unref()
 }

@@ -2,7 +2,6 @@
 
 import { copyFile, readFile } from 'node:fs/promises'
 import { basename, dirname, extname, join } from 'node:path'
-import { lostOptionsWarning, requireOptions } from '../../cli/swarm/remembered-flags.ts'
 import { daemonError } from '../../daemon/errors.ts'
 import type { SwarmOrigin } from '../../daemon/membership/find-swarm.ts'
 import { readSignedNames } from '../../daemon/membership/member-names.ts'
@@ -23,6 +22,7 @@ import { readVerifiedRoster } from '../state/damage/signed-files.ts'
 import { isPresent } from '../state/damage/unreadable-file.ts'
 import { readKey, storeKey } from '../state/key.ts'
 import { inheritLocalTensors } from '../state/local-tensors.ts'
+import { lostOptionsWarning, requireOptions } from '../state/require-options.ts'
 import { readRunState } from '../state/run-state.ts'
 import {
   bookmarkPath,

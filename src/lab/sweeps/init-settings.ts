@@ -1,9 +1,9 @@
 /** The settings of `medoid init`, for scenarios. Every simulated figure of the defaults comes through here. */
 
-import { applyAssignments } from '../../daemon/launch/origin-options.ts'
 import { type LearnRule, learnRules } from '../../settings/choices.ts'
 import type { Config } from '../../settings/config.ts'
 import { type DefaultsKey, isPlain } from '../../settings/defaults/with-defaults.ts'
+import { applyAssignments } from '../../settings/init/assignments.ts'
 import { newSwarm, withFlagDefaults } from '../../settings/init/new-swarm.ts'
 import type { ResolvedSwarm } from '../../settings/swarm-file/resolve-swarm.ts'
 import type { SwarmSettings } from '../../settings/swarm-file/swarm-schema.ts'

@@ -1,12 +1,12 @@
 /** For `medoid init --from`: adds today's defaults to an earlier run's settings, and lets f follow the members. */
 
-import { applyAssignments } from '../../daemon/launch/origin-options.ts'
 import { withSettings } from '../../util/settings-table.ts'
 import { hasMdaOnModels } from '../swarm-file/mda-on-models.ts'
 import { type ResolvedSwarm, resolveUncheckedSwarm } from '../swarm-file/resolve-swarm.ts'
 import { derivedF } from '../swarm-file/swarm-defaults.ts'
 import { resolveOwnSwarm } from '../swarm-file/swarm-file.ts'
 import { type SwarmSettings, swarmSchema } from '../swarm-file/swarm-schema.ts'
+import { applyAssignments } from './assignments.ts'
 import { givenIn } from './given-value.ts'
 
 /**

@@ -1,10 +1,10 @@
 /** The settings that `--learn` of `medoid init` and `medoid demo` stands for. */
 
-import { applyAssignments } from '../../daemon/launch/origin-options.ts'
 import { commandError } from '../../util/command-errors.ts'
 import { splitName } from '../../util/parameter.ts'
 import type { LearnRule } from '../choices.ts'
 import { resolveOwnSwarm } from '../swarm-file/swarm-file.ts'
+import { applyAssignments } from './assignments.ts'
 import { type GivenValue, givenIn } from './given-value.ts'
 
 /** The median provably contracts nothing, so the trimmed mean stands in. Of four vectors, that is their median. */

@@ -1,11 +1,11 @@
 /** Turns the flags of `medoid init` into a swarm. */
 
-import { applyAssignments } from '../../daemon/launch/origin-options.ts'
 import { privateRate } from '../../settings/defaults/private-training.ts'
 import type { LearnRule } from '../choices.ts'
 import { withoutFormat } from '../swarm-file/file-format.ts'
 import type { ResolvedSwarm } from '../swarm-file/resolve-swarm.ts'
 import { resolveOwnSwarm } from '../swarm-file/swarm-file.ts'
+import { applyAssignments } from './assignments.ts'
 import { givenIn } from './given-value.ts'
 import { learnAssignments } from './learn-flag.ts'
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { applyAssignments } from '../../../../src/daemon/launch/origin-options.ts'
 import { scriptFacts } from '../../../../src/daemon/learner/script-facts.ts'
 import { scriptEnvironment } from '../../../../src/model/trainer/script-environment.ts'
+import { applyAssignments } from '../../../../src/settings/init/assignments.ts'
 import { newSwarm } from '../../../../src/settings/init/new-swarm.ts'
 import { formatShortSwarmFile } from '../../../../src/settings/swarm-file/short-swarm-file.ts'
 import {
