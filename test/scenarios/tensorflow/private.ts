@@ -14,9 +14,11 @@ const project = await makeProject()
 const [program, native] = [join(project, 'private-layers.mjs'), join(project, 'use-native.mjs')]
 await writeFile(native, "import '@tensorflow/tfjs-node-gpu'\n")
 
-test('the privacy guide shows examples/private/train.ts as it is', async () => {
-  const [script] = blocksOf('docs/guides/privacy.md')
-  assert.equal(script?.code, await readFile(join(root, 'examples/private/train.ts'), 'utf8'))
+test('the privacy guide shows parts of examples/private/train.ts as they are', async () => {
+  const [script = assert.fail()] = blocksOf('docs/guides/privacy.md')
+  const example = await readFile(join(root, 'examples/private/train.ts'), 'utf8')
+  assert.match(script.code, /privateStep/)
+  for (const part of script.code.split('\n\n')) assert.ok(example.includes(part), part)
 })
 
 test('on the plain backend', (t) => checkPrivateLayers(t, 'cpu', [program]))
