@@ -58,10 +58,11 @@ function readDeclaration(path: string, name: string): Omit<Export, 'name'> {
 }
 
 function sectionOf({ name, declaration, comment }: Export): string {
-  const parts = declaration.startsWith('interface ')
-    ? [comment, memberList(declaration)]
-    : [`\`\`\`ts\n${declaration}\n\`\`\``, comment]
-  return [`## ${code(name)}`, ...parts].join('\n\n')
+  const heading = `## ${code(name)}`
+  if (declaration.startsWith('interface ')) return [heading, comment, memberList(declaration)].join('\n\n')
+  // A type's comment says the same as its declaration.
+  if (declaration.startsWith('type ')) return [heading, comment].join('\n\n')
+  return [heading, `\`\`\`ts\n${declaration}\n\`\`\``, comment].join('\n\n')
 }
 
 function memberList(declaration: string): string {

@@ -28,30 +28,15 @@ const sections: Readonly<Record<string, Readonly<Record<string, readonly string[
     'src/study/terms.ts': ['maxStudyRuns'],
     'src/study/membership/site-change.ts': ['maxSiteChanges', 'maxSitesInChange'],
   },
-  Strangers: {
+  Floods: {
     'src/peer/limits/connections.ts': [
       'maxStrangers',
-      'strangerIdleMs',
-      'handshakeTimeoutMs',
-      'maxPendingHandshakes',
       'maxConnectionsPerSecondPerHost',
-      'strangerAllowance.streams',
       'strangerAllowance.bytes',
-      'allStrangersAllowance',
-    ],
-  },
-  'Members and relays': {
-    'src/peer/limits/connections.ts': [
-      'maxConnections',
-      'maxConnectionsPerMember',
       'memberAllowance.streams',
       'maxUnsentBytes',
+      'workPerSecondMs',
     ],
-    'src/peer/limits/relays.ts': ['maxCircuitBacklogBytes'],
-  },
-  'CPU time': {
-    'src/peer/limits/connections.ts': ['workPerSecondMs'],
-    'src/peer/limits/cpu-time.ts': ['maxWorkCreditMs', 'quietAddressAllowance'],
   },
 }
 

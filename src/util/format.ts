@@ -42,7 +42,7 @@ export const missTexts = {
   behind: 'it skipped its training to catch up',
 }
 
-/** Why a member added nothing to a step. docs/guides/outages.md explains each. */
+/** Why a member added nothing to a round. */
 export type MissCause = keyof typeof missTexts
 export const missCauses = Object.keys(missTexts) as readonly MissCause[]
 

@@ -11,7 +11,17 @@
  *   its reserve. A member that needs less refills its reserve.
  *
  * So a busy machine may pause for seconds now and then, while a member that is always slow gets only the allowance.
- * src/agreement/PROOFS.md 6 has the bounds.
+ *
+ * The bounds use the terms of src/agreement/PROOFS.md 6. The reserve is at most R. A member's *overtime* is its budget
+ * for delays beyond the grace period g. It is at most R/(2f), and refills by 10 ms / f in each exchange. So in k
+ * exchanges of the same kind, all attackers together cause at most R/2 + 10k ms of overtime, however they take turns.
+ * They cannot use an honest member's budget. Fast attackers can reduce w to 0, but cannot reduce an allowance below 200
+ * ms + 3c. That gives the conditions of the proof.
+ *
+ * In k exchanges of the same kind, one attacker makes a member wait for it no longer than R plus the k allowances.
+ * Attackers can lengthen w by making other honest members wait. Let G be the longest wait after a quorum, and W the
+ * longest w among honest members that start together. Then G <= R + 200 ms + 3c + (W + G)/2, so G <= 2R + 400 ms + 6c +
+ * W, however long the run is.
  */
 import type { Clock, Milliseconds, PeerId, Tag } from '../mesh.ts'
 

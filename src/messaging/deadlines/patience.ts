@@ -4,7 +4,28 @@
  * A member gets this *extension* only while it keeps saying that it works. So a dead member gets none, and an attacker
  * gets at most that of the largest honest site. Sizes set the extension, unless more than f members vote for a duration.
  * With `synchrony.waitForSlow`, a member's usual time counts like a size (usual-times.ts).
- * The pacemaker still ends the wait of a peer that the others have overtaken. src/agreement/PROOFS.md 6 has the bounds.
+ * The pacemaker still ends the wait of a peer that the others have overtaken.
+ *
+ * The extension is e = min(128, 4 (s/S - 1)) t, and at least 0. Here s is the member's size, and S the (f+1)-th
+ * smallest size. If s is unknown, the factor is 128. The time t estimates a normal round. It runs from the end of this
+ * member's previous exchange until it has finished computing, has its quorum, and has all but the last f of the vectors
+ * received so far. The other terms and the claims 1 and 2 are those of src/agreement/PROOFS.md 6.
+ *
+ * Attackers add at most 128 T to an exchange, where T is the time until the slowest honest vector arrives: if the
+ * honest members are a quorum, then t <= T, and extensions run concurrently. An attacker that `membership.sizes` lists
+ * gets only the extension for that size. Attackers cannot take an honest member's extension away, if all members claim
+ * sizes and the honest ones stay connected. The quorum then contains an honest member of at least size S, which has
+ * finished within t. So t/S is at least one honest member's time per sample.
+ *
+ * The pacemaker ends an extension like any other wait, so claims 1 and 2 hold. A member of size r S uses g = 100 ms +
+ * c/r, or it would wait for a silent member for its own long computing time, and become late. Its condition on links is
+ * then d <= 100 ms + c, which follows from the first condition.
+ *
+ * Attackers can answer some honest members early, and keep the others waiting for a whole extension. The early members
+ * then measure a longer t and w in the next exchange. At most f honest members can be early, because f + 1 would
+ * overtake the rest. So with n >= 3f+1, another f + 1 honest members measure the usual t and overtake them, and the
+ * delay does not grow. After the last exchange, the message `done` overtakes them. Without a pacemaker, nothing stops
+ * that growth, and the bound holds only relative to each exchange's own T.
  */
 
 import type { Clock, Milliseconds, PeerId, Tag } from '../mesh.ts'

@@ -4,6 +4,20 @@
  * The usual deadline starts with the quorum, so attackers that answer early can make it too short for a slow member.
  * A member's own time does not depend on the quorum, and patience.ts extends the deadline by it. That time is the
  * longest ever measured, because attackers can shorten single measurements by holding this peer up.
+ *
+ * In the terms of patience.ts, and with a pacemaker, a working member's extension is at least min(128 t, 4 (U - c)). U
+ * is its longest time in this kind of exchange, counted like t, and is infinite before the first measurement. After a
+ * miss, this extension pauses for a while. The bound of 128 T still holds, but `membership.sizes` does not lower it,
+ * and an attacker can use it in every exchange by answering just in time.
+ *
+ * Early answers shut out no member with c_i + d <= min(U, 128 c). The extension follows the usual deadline, so it
+ * covers the part of c_i + d that exceeds c, however early the quorum comes. Attackers cannot lower t below c, and U
+ * never falls. They can shorten the first measurement, but at the start of a run all members begin together.
+ *
+ * A member that this one still waits for does not overtake it. Otherwise a member with a slow link would, together with
+ * f attackers, end the wait for its own vector. Claim 2 still holds, because the earlier vectors of the f+1 honest
+ * members reach member i within d too. Claim 1 then limits only how much later a vector may reach this member than
+ * another honest one. A member whose downloads are slow still needs d <= g + o.
  */
 
 import type { Milliseconds, PeerId, Tag } from '../mesh.ts'

@@ -1,6 +1,6 @@
 /**
  * Gradient cases: ONNX files, each with the loss and the gradients that PyTorch computes for it. They are in
- * `test/fixtures/vectors/gradients`. The README there describes their format.
+ * `test/fixtures/vectors/gradients`. The schemas below describe their headers.
  */
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -30,20 +30,28 @@ export interface GradientResult {
 const arraySchema = z.object({
   type: z.enum(['float32', 'int64']),
   shape: z.array(z.int().nonnegative()),
+  /** The byte offset in the file `NAME.bin`, whose arrays are little-endian, row by row, and aligned to 8 bytes. */
   at: z.int().nonnegative(),
 })
 
 const caseSchema = z.object({
   name: z.string(),
+  /** In `eval`, Dropout passes everything through. BatchNormalization follows its own attribute `training_mode`. */
   mode: z.enum(['train', 'eval']),
+  /** Whether BatchNormalization uses the batch's statistics although the file says otherwise, as torch 2 writes it. */
   batchStatistics: z.boolean().optional(),
   loss: z.enum(['cross-entropy', 'mse', 'bce-logits', 'output']),
+  /** The axis of the logits that holds the classes. Every other position is one prediction. */
   classAxis: z.int().optional(),
+  /** A target of this value counts neither in the loss's sum nor in its divisor. */
   ignore: z.int().optional(),
   inputs: z.record(z.string(), arraySchema),
   target: arraySchema.optional(),
+  /** The mean over all predictions or elements. */
   lossValue: z.number(),
+  /** By the initializer's name. Exactly these are trained, and every other initializer is a constant. */
   gradients: z.record(z.string(), arraySchema),
+  /** The running statistics after this step, as torch updates them: the variance is divided by n - 1. */
   buffersAfter: z.record(z.string(), arraySchema).optional(),
   tolerance: z.number(),
 })

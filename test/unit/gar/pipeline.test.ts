@@ -178,16 +178,13 @@ it('docs/reference/RULES.md has the bound of every rule and the default of every
   }
 })
 
-it('src/gar/README.md has the weaknesses and the invariances of every rule', () => {
-  for (const heading of ['Known weaknesses', 'What every rule guarantees']) {
-    const listed = tableRows(section(pageOf('src/gar/README.md'), heading)).flatMap(([text = '']) =>
-      inlineCode({ text }),
+it('src/gar/README.md has the weaknesses of every rule', () => {
+  const rows = tableRows(section(pageOf('src/gar/README.md'), 'Known weaknesses'))
+  const listed = rows.flatMap(([text = '']) => inlineCode({ text }))
+  // A variant, such as `median-nan`, may rely on the row of its parent.
+  for (const [name, { kind }] of ruleTable)
+    assert.ok(
+      kind !== 'rule' || listed.some((one) => name === one || name.startsWith(`${one}-`)),
+      `add ${name} to the table under "Known weaknesses" in src/gar/README.md`,
     )
-    // A variant, such as `median-nan`, may rely on the row of its parent.
-    for (const [name, { kind }] of ruleTable)
-      assert.ok(
-        kind !== 'rule' || listed.some((one) => name === one || name.startsWith(`${one}-`)),
-        `add ${name} to the table under "${heading}" in src/gar/README.md`,
-      )
-  }
 })

@@ -12,7 +12,7 @@
  * Assumes: attackers do not know the random vectors when they send their rows.
  * Guarantees: with at most s wrong rows, `locateErrors` finds every error that is larger than rounding errors, or
  *   returns undefined.
- * Proof: src/protocols/papers/draco/README.md#the-cyclic-code.
+ * Proof: cyclic-code.ts.
  */
 import {
   addComplex,

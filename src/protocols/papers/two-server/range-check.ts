@@ -4,19 +4,19 @@
  * Vectors are encoded as integers modulo 2^64 (fixed point). Without the check, an attacker could add 2^63 to a
  * coordinate unnoticed, because squared distances would overflow and come out unchanged.
  *
- * The check uses signed sums. A signed sum multiplies each coordinate by a random sign (-1, 0 or 1), and adds up the
- * products. Such a sum is typically about as large as the vector's norm. So a long vector is very unlikely to give only
- * small sums. Each worker computes 80 signed sums with independent signs, and proves that all lie in [-B, B).
- * `computeRange` chooses B. The servers check the proof on secret shares, and learn only whether it is correct.
+ * The check uses signed sums. A signed sum multiplies each coordinate by a random sign (0 with probability 1/2, and
+ * otherwise 1 or -1), and adds up the products. Such a sum is typically about as large as the vector's norm. So a long
+ * vector is very unlikely to give only small sums. Each worker computes 80 signed sums with independent signs, and
+ * proves that all lie in [-B, B). `computeRange` chooses B. The servers check the proof on secret shares, and learn
+ * only whether it is correct.
  *
  * Assumes: both servers and the dealer follow the protocol. The dealer is a third party that gives the servers random
  *   masks. Workers learn the random signs only after they have shared their vectors.
- * Guarantees: an accepted vector has an L2 norm of at most sqrt(32) B, except with probability 2^-40. Distances between
- *   accepted vectors do not overflow. An honest vector fails with probability below 1e-13.
- * Proofs: src/protocols/papers/two-server/README.md#the-range-check.
- *
- * These are the proofs of the four claims under "The range check" in src/protocols/papers/two-server/README.md, which
- * defines x, B and L.
+ * Guarantees, for an accepted vector x of d coordinates, read as integers from -2^63 to 2^63, and B = 2^(L-1):
+ * 1. Every coordinate of x is below 2B in absolute value, except with probability 2^-80.
+ * 2. The L2 norm of x is at most sqrt(32) B, except with probability 2^-40.
+ * 3. The squared distance of two accepted vectors is at most 128 B^2. This is below 2^63, so no distance overflows.
+ * 4. An honest vector fails with probability below 1e-13.
  *
  * Proof of 1. Suppose that a coordinate x_j is 2B or more in absolute value. Fix the signs of all other coordinates,
  * and let s be their signed sum. The whole sum is s, s + x_j or s - x_j. In Z_2^64, s is at least 2B away from the

@@ -1,5 +1,5 @@
 /**
- * Properties of every rule for arbitrary vectors. One table states what each rule guarantees, like src/gar/README.md.
+ * Properties of every rule for arbitrary vectors. One table states what each rule guarantees.
  * The last test fails if a rule is missing there.
  */
 import assert from 'node:assert/strict'
