@@ -33,6 +33,7 @@ import type { RecoveryRules } from './recovery-rules.ts'
 import { readReservedSteps } from './reserved-steps.ts'
 import { loadStartingModel } from './starting-model.ts'
 import { StepLengths } from './step-lengths.ts'
+import type { StoppedRound } from './stopped-round.ts'
 import type { VouchedModels } from './vouched-models.ts'
 import { publishReserved } from './write-then-sign.ts'
 
@@ -42,6 +43,8 @@ export interface Recovery extends RecoveryParts {
   readonly returns: ExactReturns['service'] | undefined
   /** Undefined if this member saves no rounds. */
   readonly resuming: Resuming | undefined
+  /** Undefined unless this member saves only the round in which it is stopped. */
+  readonly stopped: StoppedRound | undefined
   /**
    * The final model, if this peer had already finished training before the roster changed. The peer then repeats the
    * last step, to help slower members reach their quorum.
@@ -88,7 +91,8 @@ export async function openRecovery(
 
   // 2. Read in which steps this member may have signed. If it has saved those messages, send the same bytes again.
   const reserved = await readReservedSteps(peer, options)
-  const resuming = await openSavedRound(peer, options, { latest, start, reserved, witnesses }, lifetime)
+  const found = { latest, start, reserved, witnesses }
+  const { resuming, stopped } = await openSavedRound(peer, options, found, lifetime)
   lifetime.cleanup.add(() => reserved.close())
 
   // 3. The rules go on in the saved round, or else after the floor. Computing a signed step anew would give a second
@@ -97,10 +101,16 @@ export async function openRecovery(
     resumable: resuming?.resumable,
     floor: reserved.floorFor(start.modelStep),
     modelStep: start.modelStep,
+    ...(await stopped?.takeUp()),
   })
 
   // 4. Prepare for the next interruption, of this member or of another.
-  const reservingMesh = publishReserved(mesh, rules, (floor) => reserved.reserve(floor), resuming)
+  const reservingMesh = publishReserved(
+    stopped?.mesh ?? mesh,
+    rules,
+    (floor) => reserved.reserve(floor),
+    resuming,
+  )
   const saver = new CheckpointSaver({ latest, resuming, settings, log })
   if (keepsPositions) kept.returns = openReturns(options, witnesses, rules, latest)
 
@@ -118,6 +128,7 @@ export async function openRecovery(
 
     rules,
     resuming,
+    stopped,
     transfer,
     source: createModelSource(options, { rules, others, start, log }),
     chooseRound: kept.returns?.chooseRound,

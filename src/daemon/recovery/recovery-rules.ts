@@ -105,6 +105,8 @@ export interface SavedState {
   readonly modelStep: Step
   /** Present if this member has a sound saved round. */
   readonly resumable?: ResumableRound | undefined
+  /** The last step whose stored messages this member sends again. It may be later than `floor` (stopped-round.ts). */
+  readonly repeatedStep?: Step | undefined
 }
 
 /** What a member must do next. */
@@ -189,10 +191,11 @@ export class RecoveryRules {
   #hasPublished = false
   /** The last step in which an earlier process may have published. */
   readonly #savedFloor: Step
+  readonly #repeatedStep: Step
   /** Undefined once this member has skipped. */
   #resumable: SavedState['resumable']
 
-  constructor(settings: RecoverySettings, { floor, modelStep, resumable }: SavedState) {
+  constructor(settings: RecoverySettings, { floor, modelStep, resumable, repeatedStep = 0 }: SavedState) {
     this.#settings = settings
     this.#blockSteps = settings.blockSteps ?? blockSteps
     const { members, servers, f, quorum } = settings
@@ -203,6 +206,7 @@ export class RecoveryRules {
     ]
     this.#floor = floor ?? 0
     this.#savedFloor = floor ?? 0
+    this.#repeatedStep = repeatedStep
     this.#resumable = resumable
     this.#isFloorLost = floor === undefined
     this.#model = modelStep
@@ -466,7 +470,7 @@ export class RecoveryRules {
     // Another member has a message by this member that is later than the reservation on disk. So the state
     // directory was restored from a copy. Skip one more step, because this member may have published a message
     // that nobody received.
-    const isOld = this.#shown > this.#floor
+    const isOld = this.#shown > Math.max(this.#floor, this.#repeatedStep)
     // At the end of a block, a copy cannot be ruled out. With single steps, that would cost every restart a round.
     const mayBeOld = this.#shown === this.#floor && this.#shown > 0 && !this.#settings.entersInAnyStep
     if ((isOld || mayBeOld) && !this.#hasPublished) {

@@ -4,7 +4,7 @@
  * A peer that repeated a step would compute a different vector, and sign it under the same tag as before. The other
  * members would take the two signatures as proof of an attack. So the peer *reserves* each step: it writes the step's
  * number to disk before it publishes in the step. After a restart, the peer skips all reserved steps, unless
- * it has also stored their messages (daemon/saved-rounds).
+ * it has also stored their messages (daemon/saved-rounds, stopped-round.ts).
  *
  * An offer reserves its step too. So a protocol must never publish or offer under a step that f members can choose.
  */
@@ -98,4 +98,4 @@ function writeThenSign(
 }
 
 /** Whether messages with this tag always have the same content. Sending them again after a restart is safe. */
-const isConstant = ({ step, phase }: Tag): boolean => step === 0 || phase === 'done'
+export const isConstant = ({ step, phase }: Tag): boolean => step === 0 || phase === 'done'

@@ -88,11 +88,12 @@ function protocolRunner(
     stallAdvice,
   )
   const adaptive = wait.policy === 'synchronous' ? wait.adaptive : undefined
+  const trainer = recovery?.stopped?.withoutRepeatedTraining(learner) ?? learner
   let trainedStep: Step = 0
   return (mesh, { start, lastStep, onAwaiting, onReplayed, onDiverged, signal }) =>
     protocol.run(
       inRehearsedOrder(mesh, swarm),
-      start?.isBehind || start?.isTransferred ? withoutOldMomentum(learner) : learner,
+      start?.isBehind || start?.isTransferred ? withoutOldMomentum(trainer) : trainer,
       {
         ...round,
         ...startOptions(start),

@@ -21,7 +21,7 @@ export async function train(
   options: TrainOptions,
   { signal, outdated }: TrainSignals,
 ): Promise<CodedError | undefined> {
-  const { swarm, tracker } = options
+  const { swarm, tracker, recovery } = options
   await waitUntilReady(options, signal)
 
   const work = isEvaluationRun(swarm.settings) ? evaluateFirstModel : takeStepsIfNeeded
@@ -29,6 +29,7 @@ export async function train(
     return await work(options, AbortSignal.any([signal, outdated]))
   } catch (error) {
     if (signal.aborted && followsModel(options) && tracker.step > 0) await saveStopped(options)
+    if (signal.aborted) await (recovery?.resuming ?? recovery?.stopped)?.save()
     if (isCodedError(error, 'AGREEMENT_DIVERGED')) return error
     throw error
   }

@@ -31,6 +31,8 @@ export interface Resuming extends Omit<RoundSaver, 'store'>, MessageStore {
   readonly saved: SavedStart | undefined
   /** Writes to disk that this member may have signed in the steps up to `floor`. */
   readonly reserve: (floor: Step) => Promise<void>
+  /** See `SavedRounds.save`. */
+  readonly save: () => Promise<void>
   /** See `SavedRounds.discard`. */
   readonly discard: () => Promise<void>
 }
@@ -66,6 +68,7 @@ export async function openResuming(options: ResumingOptions, { cleanup }: Lifeti
     isSaving: () => rounds.isSaving,
     isResent: (tag) => earlier?.isResent(tag) ?? false,
     saved: earlier && { earlier, witnesses, areModelsEqual: areModelsEqual(swarm), maxReplayed },
+    save: () => rounds.save(),
     discard: () => rounds.discard(),
   }
 }

@@ -7,7 +7,7 @@
  *
  * The round's file either lists every message signed since the round before, or does not exist. Without it, a restarted
  * member skips what it may have signed (recovery-rules.ts). That is the price of a full disk, and of rounds that are too
- * short to be worth saving (saving-cost.ts).
+ * short to be worth saving (saving-cost.ts). A member that is stopped saves even those.
  */
 
 import type { Clock, Milliseconds, Step, Tag } from '../../messaging/mesh.ts'
@@ -66,6 +66,8 @@ export class SavedRounds implements RoundSaver {
   readonly #cost: SavingCost
   /** Undefined while no round is on disk. */
   #saved: Pick<StoredRound, 'step' | 'earlier' | 'untrained'> | undefined
+  /** The latest round, unless this member could not go on in it. */
+  #round: BegunRound | undefined
   #positionsStep: Step | undefined
   /** The last round that is saved from its start. */
   #savesUntil: Step | undefined
@@ -101,6 +103,7 @@ export class SavedRounds implements RoundSaver {
     return this.#inTurn(async () => {
       if (!this.isSaving) this.#messages.forgetBefore(round.step)
       const canSave = round.step <= steps && round.step >= this.#messages.since && hasModelOf(round.step - 1)
+      this.#round = canSave ? round : undefined
       if (!canSave) await this.#remove()
       else if (isExpectedLong || this.isSaving) await this.#saveRound(round)
       else this.#saveOnceLong(round)
@@ -130,10 +133,19 @@ export class SavedRounds implements RoundSaver {
     if (messages.some(({ tag }) => isUpdate(tag))) await this.#options.withheld?.release()
   }
 
+  /** Saves the current round, however short it is. Call this when the member is stopped. */
+  save(): Promise<void> {
+    return this.#inTurn(async () => {
+      const round = this.#round
+      if (round !== undefined && this.#options.hasModelOf(round.step - 1)) await this.#saveRound(round)
+    })
+  }
+
   /** Removes the saved round. Call this before this member says that it skips, and at the end of the run. */
   discard(): Promise<void> {
     this.#timer?.abort()
     this.#savesUntil = undefined
+    this.#round = undefined
     return this.#inTurn(() => this.#remove())
   }
 
