@@ -139,7 +139,7 @@ async function rewriteAsFedAvg(file: string): Promise<void> {
 async function fineTuneKept(peer: string, member: number, kept: string, command: string) {
   const trained = { peer, data: join(kept, `peer-${member}`), dataset: undefined }
   const onWarning = ({ message }: Error) => console.error(message)
-  const options = { command, timeoutMs: undefined, identity: { member, name: `peer ${member}` }, onWarning }
+  const options = { command, timeoutMs: undefined, identity: { member, name: `member ${member}` }, onWarning }
   const lone = await openLoneScript(trained, options, new AbortController().signal)
   return personaliseScript(lone, { rounds: fineTuningRounds(rounds) })
 }

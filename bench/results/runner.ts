@@ -39,7 +39,7 @@ export class Runner implements AsyncDisposable {
 }
 
 /** Returns the code or the first word of a doubt, without the peers that it names first. */
-const kindOf = (doubt: string) => doubt.replace(/^peers? [^:]*: /, '').split(':')[0]
+const kindOf = (doubt: string) => doubt.replace(/^members? [^:]*: /, '').split(':')[0]
 
 function resultOf(planned: PlannedRun, outcome: Outcome): Result {
   const {

@@ -116,7 +116,7 @@ export const agreementSentences: Sentences<AgreementProblem> = {
     typeof allowed === 'string'
       ? `The protocol ${protocol} does not accept "${printable(value, 80)}". Use ${allowed}.`
       : badParameterSentence(protocol, value, allowed),
-  /** This peer's own vector, or the aggregate, contains NaN or infinity. */
+  /** This member's own vector, or the aggregate, contains NaN or infinity. */
   AGREEMENT_DIVERGED: ({ step, phase }) =>
     `Learning has diverged: the ${phase} of round ${step} is not finite. Lower the learning rate, or use a rule that withstands the attack.`,
 }

@@ -126,10 +126,10 @@ export function describeGuarantee({ profile, halvings = 'log2' }: ProfileOptions
 
 function describeHalvings(halvings: Halvings): string {
   if (halvings === 'log2')
-    return "every step t halves the spread of gradients ceil(log2 t) times and that of models once, as LEARN's theorem requires"
+    return "every round t halves the spread of gradients ceil(log2 t) times and that of models once, as LEARN's theorem requires"
   if (halvings === 0)
-    return "every step halves the spread of models once, and gradients are not agreed on, as LEARN's theorem allows for IID data"
-  return `every step halves the spread of gradients ${halvings} times and that of models once; the models' spread settles in proportion to the learning rate divided by 2^${halvings}, which is not LEARN's theorem`
+    return "every round halves the spread of models once, and gradients are not agreed on, as LEARN's theorem allows for IID data"
+  return `every round halves the spread of gradients ${halvings} times and that of models once; the models' spread settles in proportion to the learning rate divided by 2^${halvings}, which is not LEARN's theorem`
 }
 
 /** Whether a step may exchange gradients more than once. */

@@ -35,7 +35,7 @@ export const faultKinds = {
    *
    * This peer stores as many payloads and bytes as an honest member can send within the window.
    */
-  MESH_TOO_MANY_PENDING: ['reject', 'sent more within the window of steps than a member may'],
+  MESH_TOO_MANY_PENDING: ['reject', 'sent more within the window of rounds than a member may'],
   /**
    * The message is too many rounds ahead, and is postponed. If more than f members are that far ahead, this peer has
    * fallen behind, and must return like a restarted one.
@@ -43,9 +43,9 @@ export const faultKinds = {
    * The window covers `limits.window` rounds before and after this peer's own, and at least 8 under the default
    * protocol.
    */
-  MESH_TOO_FAR_AHEAD: ['ignore', 'sent a message for a step after the window'],
+  MESH_TOO_FAR_AHEAD: ['ignore', 'sent a message for a round after the window'],
   /** The message is too many rounds old, and is dropped. */
-  MESH_STALE: ['ignore', 'sent a message for a step before the window'],
+  MESH_STALE: ['ignore', 'sent a message for a round before the window'],
   /** The member sent a message again, as gossip often does. */
   MESH_REPLAY: ['ignore', 'sent a message again'],
   /** The payload's size does not fit its tag. */
@@ -137,7 +137,7 @@ export const faultKinds = {
    *
    * After an outage, requests on its dead connections still count.
    */
-  PULL_TOO_MANY: ['ignore', 'has more open requests than this peer serves at once'],
+  PULL_TOO_MANY: ['ignore', 'has more open requests than this member serves at once'],
 } as const satisfies Record<string, readonly [Verdict, string]>
 
 export type FaultKind = keyof typeof faultKinds

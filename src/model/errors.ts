@@ -160,7 +160,7 @@ export const modelSentences: Sentences<ModelProblem> = {
   MODEL_WRONG_LENGTH: (p) =>
     `A vector has ${p.length} numbers, and the model has ${p.dimension} parameters. Use the same model everywhere.`,
   /** The training thread ended, perhaps because memory ran out. */
-  MODEL_WORKER_DIED: (p) => `The training thread ended unexpectedly (${p.reason}). Start the peer again.`,
+  MODEL_WORKER_DIED: (p) => `The training thread ended unexpectedly (${p.reason}). Start the member again.`,
   /** The training thread threw an error. */
   MODEL_WORKER_FAILED: (p) =>
     `The training thread failed: ${withFullStop(p.reason, p.reason.length)} Report this error, with the log.`,

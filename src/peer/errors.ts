@@ -104,7 +104,7 @@ export const peerSentences: Sentences<PeerProblem> = {
     `Cannot write the new key ${path}: ${reason}. Set XDG_STATE_HOME to a lasting folder, or choose a --data outside the working directory, which then holds its key itself.`,
   /** Other users can read the key. If somebody may have, make a new one. */
   PEER_KEY_EXPOSED: ({ path }) =>
-    `Other users of this machine can read ${path}, and with this key they can act as this peer. Run: chmod 600 ${quoteWord(path)} (on a disk without permissions, such as exFAT, mount it with umask=077)`,
+    `Other users of this machine can read ${path}, and with this key they can act as this member. Run: chmod 600 ${quoteWord(path)} (on a disk without permissions, such as exFAT, mount it with umask=077)`,
   /** A member's key file is damaged or missing. */
   PEER_KEY_UNREADABLE: ({ path }) =>
     `${path} is missing or does not contain an Ed25519 key. Restore it from your backup, or join from a new directory and ask the members to run: medoid members replace OLD NEW`,
@@ -128,46 +128,46 @@ export const peerSentences: Sentences<PeerProblem> = {
    * Beside a usable address, this is only a warning.
    */
   PEER_BAD_ADDRESS: ({ address, reason, use = 'join', isLeftOut }) =>
-    `"${address}" is not ${addressUses[use].name}: ${reason}. ${isLeftOut ? 'This peer uses the other addresses.' : `An address looks like ${addressUses[use].example}`}`,
+    `"${address}" is not ${addressUses[use].name}: ${reason}. ${isLeftOut ? 'This member uses the other addresses.' : `An address looks like ${addressUses[use].example}`}`,
   /** No peer answers at the address, or one with another key. */
   PEER_UNREACHABLE: ({ address, reason }) =>
-    `No peer can be reached at ${address}: ${reason}. Check the address, and that the other peer runs. If the run has ended without this peer, leave this peer running, and start the finished members again. medoid up keeps trying.`,
+    `No member can be reached at ${address}: ${reason}. Check the address, and that the other member runs. If the run has ended without this member, leave this member running, and start the finished members again. medoid up keeps trying.`,
   /** The other peer uses another wire version. */
   PEER_WIRE_VERSION: ({ peer, ours, theirs }) =>
-    `${peer} has ${theirs < ours ? 'an older' : 'a newer'} medoid: it speaks version ${theirs} of the wire protocol, and this peer version ${ours}. Install the same release at all members, and start them again. A stopped run then goes on.`,
+    `${peer} has ${theirs < ours ? 'an older' : 'a newer'} medoid: it speaks version ${theirs} of the wire protocol, and this member version ${ours}. Install the same release at all members, and start them again. A stopped run then goes on.`,
   /** The other peer broke the admission protocol. */
   PEER_BAD_ANSWER: ({ peer, reason }) =>
     `${peer} broke the admission protocol: ${reason}. Join through another member.`,
   /** The connection ended before the swarm was complete. */
   PEER_ADMISSION_LOST: ({ peer, reason }) =>
-    `The connection to ${peer} ended before the swarm was complete: ${reason}. This peer asks again until it is admitted or refused.`,
+    `The connection to ${peer} ended before the swarm was complete: ${reason}. This daemon asks again until it is admitted or refused.`,
   /** The swarm is full, and its protocol takes no new members. */
   PEER_SWARM_FULL: ({ peer }) =>
     `The swarm of ${peer} already has all its members. Its founder must start a new one to admit more.`,
   /** Warning: The swarm is full, so this peer waits for the members' votes. */
   PEER_NOT_A_MEMBER_YET: ({ self, needed }) =>
-    `This peer is not a member yet, and waits until ${needed} members vote for it. If this peer takes a member's place, each of them runs: ${medoidCommand('members', 'replace', 'NAME', self)} and fills in that member's name. If this peer is a further member, each of them runs: ${medoidCommand('members', 'add', self)}`,
+    `This daemon is not a member yet, and waits until ${needed} members vote for it. If it takes a member's place, each of them runs: ${medoidCommand('members', 'replace', 'NAME', self)} and fills in that member's name. If it is a further member, each of them runs: ${medoidCommand('members', 'add', self)}`,
   /**
    * The remaining places are reserved for other peers.
    *
    * The swarm admits only listed peers, or keeps these places for peers with a fixed role.
    */
   PEER_NOT_LISTED: ({ peer, self }) =>
-    `The remaining places in the swarm of ${peer} are reserved for listed peers. If you sent the founder another id, name the directory of that key with --data. Otherwise ask the founder to list ${self} and to start again.`,
+    `The remaining places in the swarm of ${peer} are reserved for listed peer ids. If you sent the founder another id, name the directory of that key with --data. Otherwise ask the founder to list ${self} and to start again.`,
   /**
    * A member refused this peer, although the swarm lists it.
    *
    * This concerns swarms with `membership.waitForAbsentMs`. With the address of another member, it is only a warning.
    */
   PEER_KEPT_OUT: ({ answer }) =>
-    `The swarm lists this peer, and yet it was not admitted (${answer}). Any member admits it once the roster is signed, so pass --join with the address of another member. Warn the other sites.`,
+    `The swarm lists this member, and yet it was not admitted (${answer}). Any member admits it once the roster is signed, so pass --join with the address of another member. Warn the other sites.`,
   /**
    * Another process with this key waits for the same swarm.
    *
    * A copied state directory causes that, for example.
    */
   PEER_KEY_IN_USE: ({ peer, self }) =>
-    `Another process with the key of ${self} already waits for the swarm of ${peer}. Stop that process, or give this peer a new directory with --data.`,
+    `Another process with the key of ${self} already waits for the swarm of ${peer}. Stop that process, or give this member a new directory with --data.`,
   /** Another member has this name, or a similar one. */
   PEER_NAME_TAKEN: ({ name }) =>
     `Another member has the name "${name}", or one that looks like it. Choose another one with --name.`,
@@ -189,7 +189,7 @@ export const peerSentences: Sentences<PeerProblem> = {
     `Cannot listen on ${addresses}: ${reason}. ${remedy}.`,
   /** With `--upnp`, no router answered, or it refused. */
   PEER_NO_PORT_MAPPING: ({ reason }) =>
-    `The router forwards no port to this peer: ${reason}. Switch on UPnP in the router, or leave out --upnp: members relay for this peer.`,
+    `The router forwards no port to this member: ${reason}. Switch on UPnP in the router, or leave out --upnp: members relay for this member.`,
   /** Warning: `https_proxy` or `HTTPS_PROXY` is not a valid HTTP URL. */
   PEER_BAD_PROXY: ({ variable, isIgnored }) =>
     isIgnored
@@ -222,7 +222,7 @@ export const peerSentences: Sentences<PeerProblem> = {
     `The network limits contradict each other: ${reason}. Correct the swarm file.`,
   /** The roster lacks this peer. */
   PEER_NOT_IN_ROSTER: ({ self }) =>
-    `This peer, ${self}, is not in the roster. Ask the founder for one that lists it.`,
+    `This daemon, ${self}, is not in the roster. Ask the founder for one that lists it.`,
   /** A peer id does not belong to an Ed25519 key. */
   PEER_FOREIGN_KEY: ({ peer }) =>
     `${peer} is not the id of an Ed25519 key. The ids of members start with 12D3KooW.`,

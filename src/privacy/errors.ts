@@ -88,9 +88,9 @@ export const privacySentences: Sentences<PrivacyProblem> = {
   /** The ledger was changed, so the member does not train. */
   PRIVACY_LEDGER_DAMAGED: ({ path, reason }) =>
     `The file ${path} no longer proves how much privacy budget is spent: ${reason}. Put back its latest copy, or count the budget as spent.`,
-  /** Another peer trains on the same data. */
+  /** Another daemon trains on the same data. */
   PRIVACY_LEDGER_IN_USE: ({ ledger }) =>
-    `Another peer is using the ledger ${ledger}, and so the same data. Wait until it has ended. The next run must fit what is then left of the budget.`,
+    `Another daemon is using the ledger ${ledger}, and so the same data. Wait until it has ended. The next run must fit what is then left of the budget.`,
   /** The ledger cannot be read or written. */
   PRIVACY_LEDGER_FAILED: ({ path, reason }) =>
     `The file ${path} cannot be read or written: ${reason}. Repair the disk or the permissions. Only if these data have never been trained on privately, choose another place with MEDOID_LEDGERS, or with --ledger if you passed that. For data that need no privacy, add --no-ledger.`,

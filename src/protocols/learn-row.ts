@@ -24,7 +24,7 @@ import { describeRendezvous } from './rendezvous.ts'
 import { timedLearn } from './timed-learn.ts'
 
 export const learnRow = protocolRow(
-  'LEARN, which runs if a swarm file names no protocol: peers without a server exchange gradients and models with all others. The other settings of `agreement` configure it.',
+  'LEARN, which runs if a swarm file names no protocol: members without a server exchange gradients and models with all others. The other settings of `agreement` configure it.',
   {},
   () => ({
     trainer: 'peer',

@@ -35,11 +35,11 @@ export const agreementSchema = z.strictObject({
     textSetting('a protocol, such as learn or draco:code=cyclic', /^.{1,256}$/).default('learn'),
   ),
   profile: setting(
-    "How many exchanges LEARN makes in a step. practical: one for gradients and one for models. proven: as many as LEARN's theorem requires. garfield: 1 + ceil(log2 t) for gradients at step t and one for models, as in the code of LEARN's authors. single: one for gradients and none for models, outside the proof.",
+    "How many exchanges LEARN makes in a round. practical: one for gradients and one for models. proven: as many as LEARN's theorem requires. garfield: 1 + ceil(log2 t) for gradients in round t and one for models, as in the code of LEARN's authors. single: one for gradients and none for models, outside the proof.",
     choiceSetting(...profiles).default('practical'),
   ),
   halvings: setting(
-    'For the profile proven: how often step t halves the spread of the gradients. log2: ceil(log2 t) times, for non-IID data. A number: the same at every step; 0 leaves out the agreement on gradients, for IID data.',
+    'For the profile proven: how often round t halves the spread of the gradients. log2: ceil(log2 t) times, for non-IID data. A number: the same in every round; 0 leaves out the agreement on gradients, for IID data.',
     describeAllowed(
       'log2 or a whole number from 0 to 64',
       z.union([z.literal('log2'), z.int().min(0).max(64)]),
@@ -54,7 +54,7 @@ export const agreementSchema = z.strictObject({
     roundCount.default('derived'),
   ),
   growingBatch: setting(
-    "Whether step t computes its gradient on t samples, up to training.batch, as LEARN's theorem requires. The theorem has no momentum, but training.momentum: 0 learns more slowly, and needs a smaller learning rate.",
+    "Whether round t computes its gradient on t samples, up to training.batch, as LEARN's theorem requires. The theorem has no momentum, but training.momentum: 0 learns more slowly, and needs a smaller learning rate.",
     describeAllowed('true or false', z.boolean()).default(false),
   ),
   rule: setting(
@@ -66,7 +66,7 @@ export const agreementSchema = z.strictObject({
     textSetting('a rule, such as trmean, mda or midpoint', /^.{1,256}$/).default('trmean'),
   ),
   gradientBits: setting(
-    `For LEARN: the bits of each value in a step's first exchange of gradients. The last planned step that trains has ${lastStepBits}. The default is 1, for rotated signs, of which some tensors take up to 4. The value 4 of earlier releases means the same. Gradients stay float32 with 32, in a run of at most ${fewRounds} rounds, for a model of at most ${maxExactParameters} parameters, in a swarm of one, and under the profile proven or the policy reliable.`,
+    `For LEARN: the bits of each value in a round's first exchange of gradients. The last planned round that trains has ${lastStepBits}. The default is 1, for rotated signs, of which some tensors take up to 4. The value 4 of earlier releases means the same. Gradients stay float32 with 32, in a run of at most ${fewRounds} rounds, for a model of at most ${maxExactParameters} parameters, in a swarm of one, and under the profile proven or the policy reliable.`,
     describeAllowed('1, 4, 8 or 32', z.literal([1, 4, 8, 32])).optional(),
   ),
   equalModels: setting(
@@ -123,7 +123,7 @@ export function synchronySchema({ maxMembers, late, deadlineMs }: SynchronyDefau
       ).default(late),
     ),
     deadlineMs: setting(
-      'How long members wait for missing ones, in milliseconds (docs/guides/outages.md). With commitments, or under LEARN with timetable or roundLimitMs, it is the time for one exchange of vectors; without roundLimitMs, a member may also train this much longer than the others. auto derives the time from minMbitPerSecond. In other swarms, it counts from the start of an exchange, and must cover the lag between members. Against attackers it must be four times the time to compute once and send twice. auto then follows the pace of the swarm: a peer may take about four times as long as the others, and a worker one and a half times. A script with more samples gets more time. Protocols under which a member cannot return (liubei, two-server, btard, allreduce, the profile single) wait 10 s.',
+      'How long members wait for missing ones, in milliseconds (docs/guides/outages.md). With commitments, or under LEARN with timetable or roundLimitMs, it is the time for one exchange of vectors; without roundLimitMs, a member may also train this much longer than the others. auto derives the time from minMbitPerSecond. In other swarms, it counts from the start of an exchange, and must cover the lag between members. Against attackers it must be four times the time to compute once and send twice. auto then follows the pace of the swarm: a member may take about four times as long as the others, and a worker one and a half times. A script with more samples gets more time. Protocols under which a member cannot return (liubei, two-server, btard, allreduce, the profile single) wait 10 s.',
       describeAllowed(
         `auto or a whole number from 10 to ${day}`,
         z.union([z.literal('auto'), z.int().min(10).max(day)]),

@@ -41,11 +41,11 @@ const stepSettings = z.strictObject({
   steps: setting('The number of training rounds.', wholeSetting(1, 100_000_000).default(400)),
   batch: setting('The batch size: samples per gradient.', wholeSetting(1, 65_536).default(64)),
   batches: setting(
-    'How each peer samples its batches. uniform: all samples are equally likely. balanced: all classes that the peer has are equally likely, and the cross-entropy masks the others (see softMask). Then peers with non-IID data send vectors that are more alike, and the rules withstand more attacks. The trained model expects all classes to be equally frequent. auto: balanced if samples have classes, otherwise uniform.',
+    'How each member samples its batches. uniform: all samples are equally likely. balanced: all classes that the member has are equally likely, and the cross-entropy masks the others (see softMask). Then members with non-IID data send vectors that are more alike, and the rules withstand more attacks. The trained model expects all classes to be equally frequent. auto: balanced if samples have classes, otherwise uniform.',
     choiceSetting('auto', 'uniform', 'balanced').default('auto'),
   ),
   momentum: setting(
-    'The momentum coefficient that each peer applies to its own gradients before aggregation; 0 for none.',
+    'The momentum coefficient that each member applies to its own gradients before aggregation; 0 for none.',
     numberSetting(0, 0.9999).default(0.9),
   ),
   weightDecay: setting('Coefficient of L2 regularisation; 0 for none.', numberSetting(0, 1).default(0)),
@@ -59,7 +59,7 @@ const optimiser = z
       choiceSetting('sgd', 'adam', 'adamw').default('sgd'),
     ),
     momentum: setting(
-      'For sgd: momentum after aggregation; 0 for none. It carries the influence of attackers into later steps. Prefer training.momentum, which makes honest vectors more alike before the rule compares them.',
+      'For sgd: momentum after aggregation; 0 for none. It carries the influence of attackers into later rounds. Prefer training.momentum, which makes honest vectors more alike before the rule compares them.',
       numberSetting(0, 0.9999).default(0),
     ),
     beta1: setting(

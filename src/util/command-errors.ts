@@ -75,9 +75,9 @@ export const commandSentences: Sentences<CommandProblem> = {
     const given = value === undefined ? 'required,' : `"${printable(value)}"`
     return `${option} is ${given} and must be ${allowed}.${explanation === undefined ? '' : ` ${explanation}`}`
   },
-  /** Several peers run here, and the command needs one. */
+  /** Several daemons run here, and the command needs one. */
   COMMAND_SEVERAL_PEERS: ({ directories }) =>
-    `Peers run in ${directories.join(', ')}. Choose one of these directories with --data.`,
+    `Daemons run in ${directories.join(', ')}. Choose one of these directories with --data.`,
   /** Two options exclude each other. */
   COMMAND_CONFLICT: ({ options, remedy = 'Leave out one of them.' }) =>
     `${options} exclude each other. ${remedy}`,
@@ -135,7 +135,7 @@ export const commandSentences: Sentences<CommandProblem> = {
   /** A result cannot be written, or would replace a state file. */
   COMMAND_NOT_WRITTEN: ({ file, reason }) =>
     `Cannot write ${file}: ${printable(reason, 200)}. Choose another file, or make room if the disk is full.`,
-  /** A peer of a rehearsal or demo failed. `--keep` preserves the logs. */
+  /** A member of a rehearsal or demo failed. `--keep` preserves the logs. */
   COMMAND_PEER_FAILED: ({ peer, reason }) => `The run ended because ${peer} failed. ${reason}`,
 }
 

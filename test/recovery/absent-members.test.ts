@@ -157,7 +157,7 @@ test('a member that arrives after the end is told the remedy, which gives it the
     const late = swarm.at(3)
     late.start(swarm.at(1).invitation)
     await swarm.until(() =>
-      /If the run has ended without this peer, .* start the finished members/.test(late.life.log),
+      /If the run has ended without this member, .* start the finished members/.test(late.life.log),
     )
     swarm.at(1).start()
     await swarm.until(() => /start 2 of them again/.test(late.life.log))

@@ -84,7 +84,7 @@ test('a member that was away at the end learns on its return what to check', () 
     for (const machine of [a, b, c]) await machine.members('end')
     await swarm.finish([a, b, c])
     d.start()
-    await swarm.until(() => /the run may have ended without this peer/.test(d.life.log))
+    await swarm.until(() => /the run may have ended without this member/.test(d.life.log))
   }))
 
 test('a change of the roster starts no measurement, for which a script would be too busy', () =>

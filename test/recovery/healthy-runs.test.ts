@@ -38,5 +38,5 @@ test('a member that is connected but silent may be honest, so its exchanges rema
   simulateDaemons(1, async (swarm) => {
     await swarm.gather({ agreement: { protocol: 'learn', rule: 'median' } }, 'silent:from=2')
     await swarm.until(() => swarm.at(0).step >= 4)
-    assert.match(swarm.at(0).life.log, /DAEMON_UNPROVEN_ROUND.* which this peer cannot check/)
+    assert.match(swarm.at(0).life.log, /DAEMON_UNPROVEN_ROUND.* which this member cannot check/)
   }))

@@ -29,7 +29,7 @@ async function missTheEnd(swarm: VirtualSwarm, settings: SwarmInput = {}, { ends
   if (endsEarly) for (const machine of others) await machine.members('end')
   await swarm.finish(others)
   late.start()
-  await swarm.until(() => /may have ended without this peer/.test(late.life.log))
+  await swarm.until(() => /may have ended without this member/.test(late.life.log))
   return late
 }
 

@@ -100,6 +100,6 @@ for (const [name, agreement] of Object.entries({
       late.gradientMs = 1_000
       await swarm.until(() => late.life.gradients.length > 2)
       const [, round] = /DAEMON_RETURNED .* round (\d+)/.exec(late.life.log) ?? assert.fail()
-      assert.match(late.life.log, RegExp(`this peer has missed round ${round} after all: `))
+      assert.match(late.life.log, RegExp(`this member has missed round ${round} after all: `))
       for (const { life } of [first, punctual]) assert.doesNotMatch(life.log, /after all/)
     }))

@@ -41,7 +41,7 @@ test('a member that is still connecting when the others leave says so, and finis
     assert.equal(await restartInTime(away, members), false)
     heal()
 
-    await swarm.until(() => away.life.log.includes('the run may have ended without this peer'))
+    await swarm.until(() => away.life.log.includes('the run may have ended without this member'))
     other.start()
     await swarm.finish([away])
   }))
@@ -68,6 +68,6 @@ for (const [protocol, flags] of [
       await swarm.finish([away])
       assert.match(
         away.life.log,
-        /the run has ended without this peer, which has now received the final model/,
+        /the run has ended without this member, which has now received the final model/,
       )
     }))

@@ -59,7 +59,7 @@ test('a swarm that has lost its founder and another member learns again when the
       assert.ok(step <= 4 || Number(model[0]) > 0.9 * trained, 'nobody goes back to the first model')
     founder.start()
     await swarm.until(() => founder.life.outcome === 'DAEMON_REMOVED')
-    assert.match(founder.life.log, new RegExp(`replaced this peer by ${one.id}`))
+    assert.match(founder.life.log, new RegExp(`replaced this member by ${one.id}`))
   }))
 
 test('a member learns of a change that it has missed, and the roster survives a power cut', () =>

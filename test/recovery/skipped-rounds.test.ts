@@ -76,7 +76,7 @@ for (const round of [3, 4, 7, 8])
         const [done = ''] = conclusionLines({ ...status, seconds: 1, stepMs: [] })
         assert.match(
           done,
-          round === steps ? /^done +8 steps,/ : /^done +7 steps, .*, 7 of 8 steps on record$/,
+          round === steps ? /^done +8 rounds,/ : /^done +7 rounds, .*, 7 of 8 rounds on record$/,
         )
       }
       const { log } = swarm.at(0).life

@@ -164,7 +164,7 @@ test('the log, the record and the last line count the rounds that a power cut of
       assert.match(life.log, /DAEMON_ROUNDS_LOST.* 2 rounds \(5 to 6\).* round 4\b/)
       assert.deepEqual([status.record?.lostSteps, status.record?.unobservedSteps], [2, undefined])
       const [done = ''] = conclusionLines({ ...status, seconds: 1, stepMs: [] })
-      assert.match(done, new RegExp(`^done +${completed} steps, .*, 2 more steps lost in a restart$`))
+      assert.match(done, new RegExp(`^done +${completed} rounds, .*, 2 more rounds lost in a restart$`))
     }
     assert.equal(completed, 9)
   }))

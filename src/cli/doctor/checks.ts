@@ -65,7 +65,7 @@ export async function checkListening(
   cleanup.add(() => host.close())
   const missingIpv6 = missingIpv6Warning(host.node, addresses)
   if (missingIpv6) say('warning', missingIpv6.message)
-  else if (addresses.length === 0) say('ok', 'none: this peer only dials out')
+  else if (addresses.length === 0) say('ok', 'none: this member only dials out')
   else if (addresses.some((address) => address.endsWith('/tcp/0')))
     say('ok', 'any free port. To open one in a firewall, choose it: --listen /ip4/0.0.0.0/tcp/4001')
   else say('ok', `${addresses.join(', ')} is free`)
@@ -143,7 +143,7 @@ export function checkProof(swarm: ResolvedSwarm, outsideProof: boolean, say: Rep
  */
 export async function checkReach(host: Host, say: ReportFinding): Promise<void> {
   const own = host.addresses()
-  if (own.length === 0) return say('ok', 'through the members that this peer dials, which relay for it')
+  if (own.length === 0) return say('ok', 'through the members that this member dials, which relay for it')
   const connection = host.node.getConnections().at(-1)
   const results = connection === undefined ? [] : await requestDialBacks(connection, own)
   if (results.length === 0) return describeReach(reachOf(own), say)
@@ -151,11 +151,11 @@ export async function checkReach(host: Host, say: ReportFinding): Promise<void> 
     if (!isReached)
       say(
         'warning',
-        `not at ${address}: a router or firewall stopped the member's dial. Members will relay for this peer, and try NAT hole punching. For direct connections, open the port or add --upnp.`,
+        `not at ${address}: a router or firewall stopped the member's dial. Members will relay for this member, and try NAT hole punching. For direct connections, open the port or add --upnp.`,
       )
     else if (own.some((text) => text.startsWith(`${address}/p2p/`) || text.startsWith('/dns')))
       say('ok', `directly: the member reached this machine at ${address}`)
-    else say('warning', `at ${address}, which this peer does not announce. Add --announce ${address}`)
+    else say('warning', `at ${address}, which this member does not announce. Add --announce ${address}`)
 }
 
 export function describeReach(addresses: readonly ReachableAddress[], say: ReportFinding): void {
@@ -169,7 +169,7 @@ export function describeReach(addresses: readonly ReachableAddress[], say: Repor
   else if (nearby !== '')
     say(
       'warning',
-      `only from its own network or VPN, at ${nearby}. Members that can be dialled will relay for this peer. A founder must be reachable: add --upnp, or forward a port of the router and name it with --announce.`,
+      `only from its own network or VPN, at ${nearby}. Members that can be dialled will relay for this member. A founder must be reachable: add --upnp, or forward a port of the router and name it with --announce.`,
     )
   else say('warning', 'only from this machine. Listen on another address with --listen.')
 }
@@ -204,7 +204,7 @@ export async function checkDisk(
   else
     say(
       'warning',
-      `${text}. Make room: if the disk is full, a peer cannot save its model, and exits if it streams.`,
+      `${text}. Make room: if the disk is full, a member cannot save its model, and exits if it streams.`,
     )
   const unguarded = localLocksWarning(data)
   if (unguarded) say('warning', unguarded)

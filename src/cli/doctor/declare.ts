@@ -38,7 +38,7 @@ export function declareDoctor(program: Command, context: CommandContext): void {
   const { print, signal, setExitCode } = context
   const command = program
     .command('doctor')
-    .description('check whether this machine can run a peer, and say what to change')
+    .description('check whether this machine can run a daemon, and say what to change')
     .option(
       '--line <rate,round-trip>',
       "predict a round's transfer time for this bandwidth and round-trip time, such as 50Mbit,30ms",

@@ -197,9 +197,9 @@ export async function doctor(words: DoctorFlags, { print, signal }: DoctorContex
 
 function conclusion(errors: number, hasSwarm: boolean): string {
   if (errors > 0)
-    return `This machine cannot run this peer yet. Correct the ${errors === 1 ? 'error' : 'errors'} above.`
-  if (hasSwarm) return 'This machine can run this peer.'
-  return 'This machine can run a peer. To check your data too, add --dataset PATH with --swarm FILE or --join MULTIADDR.'
+    return `This machine cannot run this daemon yet. Correct the ${errors === 1 ? 'error' : 'errors'} above.`
+  if (hasSwarm) return 'This machine can run this daemon.'
+  return 'This machine can run a daemon. To check your data too, add --dataset PATH with --swarm FILE or --join MULTIADDR.'
 }
 
 function describeError(error: unknown): Pick<CheckResult, 'text' | 'code'> {

@@ -177,7 +177,7 @@ export function checkAdmission(
     if (hasBegun) {
       if (!canChangeRoster(swarm)) throw peerError({ code: 'PEER_SWARM_FULL', peer })
       const vote = medoidCommand('members', 'add', hasKey ? self : 'ID')
-      say('warning', `The run has begun. A new peer waits until enough members run: ${vote}`)
+      say('warning', `The run has begun. A new member waits until enough members run: ${vote}`)
       return
     }
     if (self === peer) throw peerError({ code: 'PEER_KEY_IN_USE', peer, self })
@@ -190,7 +190,7 @@ export function checkAdmission(
       })
     if (policy === 'listed')
       for (const line of describeOthers(swarm, [peer, ...peers], self))
-        say('ok', `the swarm lists these other peers: ${line}`)
+        say('ok', `the swarm lists these other members: ${line}`)
   }
   say('ok', hasKey ? `as ${self}, in ${data}` : `with a new key, in ${data}`)
 }

@@ -100,7 +100,7 @@ export function declareModel(program: Command, { print }: CommandContext): void 
 /** Adds the arguments and options that `evaluate` and `predict` share. */
 const withTrainedModel = (command: Command) =>
   command
-    .argument('<model>', 'an ONNX file, or the state directory of a peer')
+    .argument('<model>', 'an ONNX file, or the state directory of a member')
     .argument('<data>', 'a file or directory with samples; medoid data --help lists the formats')
     .option(
       '--set <setting=value>',

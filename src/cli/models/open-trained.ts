@@ -83,9 +83,9 @@ async function openGraph({ model, own }: TrainedFlags): Promise<{ graph: Graph; 
   const isDirectory = (await stat(model).catch(() => undefined))?.isDirectory() === true
   // The weights in a state directory stand for the ONNX file beside them.
   const weights = isDirectory ? undefined : /^(model|own)\.safetensors$/.exec(basename(model))?.[1]
-  if (own && !isDirectory && weights !== 'own') throw refuse('the state directory of a peer, with --own')
+  if (own && !isDirectory && weights !== 'own') throw refuse('the state directory of a member, with --own')
   if (!isDirectory && weights === undefined) {
-    if (!model.endsWith('.onnx')) throw refuse('an ONNX file, or the state directory of a peer')
+    if (!model.endsWith('.onnx')) throw refuse('an ONNX file, or the state directory of a member')
     const graph = await openModel(model, { seed: 0 })
     return stateFile.test(basename(model)) ? { graph, directory: dirname(model) } : { graph }
   }
@@ -109,7 +109,7 @@ async function openGraph({ model, own }: TrainedFlags): Promise<{ graph: Graph; 
   throw refuse(
     isOwn
       ? `a directory with ${ownOnnxName}, which medoid up --baseline writes for built-in and ONNX models`
-      : `a directory with ${onnxName}, which a peer writes every saveEverySteps rounds and at the end`,
+      : `a directory with ${onnxName}, which a member writes every saveEverySteps rounds and at the end`,
   )
 }
 

@@ -48,7 +48,7 @@ export function startupLines(
     `proof   ${shortStanding(standing, outsideProof)}`,
     ...(privacy ? [`privacy ${privacyText(privacy)}`, `ledger  ${privacy.ledger}`] : []),
     addresses.length === 0
-      ? 'listen  nowhere: this peer only dials out'
+      ? 'listen  nowhere: this member only dials out'
       : `join    ${medoidCommand('up', ...join, ...(outsideProof ? ['--outside-proof'] : []), ...source)}`,
   ]
 }
@@ -83,17 +83,17 @@ function doneLine(report: DaemonReport): string {
   // Restarts skip step numbers, so the number of the last step is not always a count.
   const last = shownStep(report)
   const observed = Math.min(last, report.step - (report.record?.unobservedSteps ?? 0))
-  const skipped = observed < last ? `, ${observed} of ${last} steps on record` : ''
+  const skipped = observed < last ? `, ${observed} of ${last} rounds on record` : ''
   const { lostSteps = 0 } = report.record ?? {}
   const lost =
-    lostSteps > 0 ? `, ${lostSteps} more ${lostSteps === 1 ? 'step' : 'steps'} lost in a restart` : ''
-  const took = `${observed - lostSteps} steps, ${report.seconds.toFixed(0)} s after the start`
+    lostSteps > 0 ? `, ${lostSteps} more ${lostSteps === 1 ? 'round' : 'rounds'} lost in a restart` : ''
+  const took = `${observed - lostSteps} rounds, ${report.seconds.toFixed(0)} s after the start`
   return `done    ${took}${finalFigures(report)}${skipped}${lost}${scriptProblem(report)}`
 }
 
 export function endingLines({ ending }: DaemonStatus, label: string): string[] {
   if (!ending?.step) return []
-  return [`${label}early by the members' vote, after ${ending.step} of ${ending.planned} steps`]
+  return [`${label}early by the members' vote, after ${ending.step} of ${ending.planned} rounds`]
 }
 
 /** Says who was absent, unless nobody was. */
@@ -105,11 +105,40 @@ export function attendanceLines(status: DaemonStatus, label: string, isBrief = f
   return text === undefined ? [] : [label + text]
 }
 
-/** @param data the state directory, for the commands that the lines suggest */
-export function conclusionLines(report: DaemonReport, data?: string): string[] {
-  const { evaluation, modelPath, privacy, record, best, warnings = [] } = report
+/** A finding that the log has explained is only named again. */
+function warningTexts(
+  report: DaemonReport,
+  data: string | undefined,
+  hasWarned: (code: string) => boolean,
+): string[] {
+  const { logged = [], fresh = [] } = Object.groupBy(report.warnings ?? [], ({ code, about }) =>
+    about !== undefined && hasWarned(code) ? 'logged' : 'fresh',
+  )
+  const command = medoidCommand('status', ...(data === undefined ? [] : ['--data', data]))
+  const reminders = Array.from(
+    Map.groupBy(logged, ({ code }) => code),
+    ([code, findings]) => {
+      const members = listMembers(findings.map(({ about = '' }) => namesIn(report)(about)))
+      return `${code} still stands for ${members}; ${command} has the details`
+    },
+  )
+  const texts = isSummarised(report.swarm)
+    ? foldWarnings({ ...report, warnings: fresh })
+    : fresh.map(({ message }) => message)
+  return [...texts, ...reminders]
+}
+
+/**
+ * @param data the state directory, for the commands that the lines suggest
+ * @param hasWarned whether the log has shown a warning with this code
+ */
+export function conclusionLines(
+  report: DaemonReport,
+  data?: string,
+  hasWarned: (code: string) => boolean = () => false,
+): string[] {
+  const { evaluation, modelPath, privacy, record, best } = report
   const isBrief = isSummarised(report.swarm)
-  const messages = isBrief ? foldWarnings(report) : warnings.map(({ message }) => message)
   const lastLines = [
     ...(record
       ? [`record  ${record.path}: ${record.signers.length} vouch for this model, ${record.needed} needed`]
@@ -119,7 +148,7 @@ export function conclusionLines(report: DaemonReport, data?: string): string[] {
       : []),
     ...(best
       ? [
-          `best    ${best.path}: step ${shownStep({ ...report, step: best.step })}, ${best.metric} ${Number(best.value.toPrecision(4))}`,
+          `best    ${best.path}: round ${shownStep({ ...report, step: best.step })}, ${best.metric} ${Number(best.value.toPrecision(4))}`,
         ]
       : []),
     ...endingLines(report, 'ended   '),
@@ -129,7 +158,7 @@ export function conclusionLines(report: DaemonReport, data?: string): string[] {
     ...(privacy ? [`privacy ${privacyText(privacy)}`] : []),
     ...siteResultLines(report, 'results ', isBrief),
     ...scoreLines(report.pooledScores, { label: 'scores  ', isBrief, data }),
-    ...messages.map((message) => `warning ${message}`),
+    ...warningTexts(report, data, hasWarned).map((message) => `warning ${message}`),
     ...(report.labelCheck ? [`labels  ${labelCheckText(report.labelCheck)}`] : []),
     ...(isBrief
       ? [`more    ${medoidCommand('status', '--all')} lists every member, result and warning`]

@@ -30,6 +30,8 @@ export interface PeerOutput {
   show(status: DaemonStatus): void
   /** Prints a line for people, unless the output is JSON. */
   say(line: string): void
+  /** Whether the user has seen a warning with this code. */
+  hasWarned(code: string): boolean
   /** Records the error that ends the peer. The caller prints it, so the script's traceback about it stays in the file. */
   end(error: unknown): void
 }
@@ -57,10 +59,12 @@ export function openPeerOutput(
     hasDates: true,
     write: file.write,
   })
+  const warned = new Set<string | undefined>()
   let hasEnded = false
   let isInTraceback = false
   const at = (level: keyof Log) => (message: string, fields?: LogFields) => {
     kept[level](message, fields)
+    if (level === 'warn' && !['error', 'silent'].includes(logLevel)) warned.add(fields?.code)
     const isOfScript = message.startsWith('trainer: ')
     isInTraceback ||= hasEnded && isOfScript && message.includes('Traceback (most recent call last)')
     const isRoutine = routine.test(message) || (fields?.peer !== undefined && fields.times !== undefined)
@@ -85,6 +89,7 @@ export function openPeerOutput(
       // The lines of warnings may quote what a script has printed.
       kept[line.startsWith('warning') ? 'warn' : 'info'](line)
     },
+    hasWarned: (code) => warned.has(code),
     end(error) {
       hasEnded = true
       if (isCodedError(error)) kept.error(...logLineOf(error))

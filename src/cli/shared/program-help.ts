@@ -23,12 +23,12 @@ const examples = `Examples:
   medoid rehearse --swarm own.yaml --trainer 'node train.ts'`
 
 const reference = `Terms:
-  peer             one running medoid (a site, or client); the peers that train together are the members of a swarm
+  member           one running medoid (a client) in a swarm; its peer id is the public name of its key
   swarm file       the settings of a swarm; its founder creates it with medoid init
-  state directory  a peer's key, membership and model (--data); training data go to --dataset
+  state directory  a member's key, membership and model (--data); training data go to --dataset
   rule             the aggregation rule: it combines the members' updates, and limits the effect of attackers
   n, f             the number of members, and how many of them may fail or attack
-  round            members train locally, then aggregate their updates; settings and status lines call it a step
+  round            members train locally, then aggregate their updates; settings and JSON fields call it a step
   proven           n is large enough for f, by a mathematical proof for these settings
 
 Exit codes:

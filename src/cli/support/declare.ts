@@ -7,7 +7,7 @@ import type { TrackFlags } from './track.ts'
 export function declareSupport(program: Command, { print, signal }: CommandContext): void {
   const data = new Option(
     '--data <dir>',
-    'state directory of the peer (default: that of the latest run under .medoid)',
+    'state directory of the member (default: that of the latest run under .medoid)',
   )
   program
     .command('curves')
@@ -19,10 +19,10 @@ export function declareSupport(program: Command, { print, signal }: CommandConte
     .action(async (flags: CurvesFlags) => (await import('./pack.ts')).curves(flags, print))
   program
     .command('track')
-    .description('copy the learning curves of a peer or a study to TensorBoard or MLflow')
+    .description('copy the learning curves of a member or a study to TensorBoard or MLflow')
     .option('--tensorboard <dir>', 'the log directory of TensorBoard')
     .option('--mlflow <uri>', 'the tracking URI of MLflow: a server or a database')
-    .option('--data <dir>', 'directory of the peer or the study (default: the latest under .medoid)')
+    .option('--data <dir>', 'directory of the member or the study (default: the latest under .medoid)')
     .option('--follow', 'keep copying new points until Ctrl-C', false)
     .option('--keep-names', 'keep slashes and dots in the names of new curves, as in val/auc', false)
     .addHelpText(

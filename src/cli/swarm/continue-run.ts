@@ -144,7 +144,7 @@ async function findNextSwarm(
   const swarmId = swarmIdOf({ description: formatSwarmDescription(swarm.settings), founder })
   const { peers } = swarm.settings.membership
   const refuse = (reason: string) => stateError({ code: 'DAEMON_CANNOT_CONTINUE', data, reason })
-  if (!peers.includes(peer)) throw refuse('this peer is not a member of the next run')
+  if (!peers.includes(peer)) throw refuse('this member has no place in the next run')
 
   if (peer === founder) {
     const anew = `start a new swarm from the newest model, which may be in another member's directory: ${medoidCommand('init', 'next.yaml', '--from', data)}`
@@ -156,7 +156,7 @@ async function findNextSwarm(
     await requireUndamaged(data, ['checkpoint.safetensors', 'model.safetensors'])
     if (flags.dialOnly && peers.length > 1)
       throw refuse(
-        'this peer founds the next run, and the others cannot reach a founder with --dial-only. Pass --listen',
+        'this member founds the next run, and the others cannot reach a founder with --dial-only. Pass --listen',
       )
     return { origin: { kind: 'found', swarm }, swarmId }
   }
@@ -164,7 +164,7 @@ async function findNextSwarm(
     given.kind === 'join' ? given.address : (await storedAddresses(data, run.membership, founder)).join()
   if (address === '' && !flags.mdns)
     throw refuse(
-      `this peer has no address of ${founder}, which founds the next run. Add --join with the address that it prints`,
+      `this member has no address of ${founder}, which founds the next run. Add --join with the address that it prints`,
     )
   return { origin: { kind: 'join', address, swarmId, ...continuing, isDerived: true }, swarmId }
 }

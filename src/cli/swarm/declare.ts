@@ -211,9 +211,9 @@ const commonUpOptions = [
 export function declareUp(program: Command, { signal, setGraceMs, outliveOutput }: CommandContext): void {
   program
     .command('up')
-    .summary('run a peer until the model is trained')
+    .summary('train as a member until the run ends')
     .description(
-      'run a peer until the model is trained, under LEARN or the default protocol; after a stop or a crash, resume with --data, and repeat --trainer',
+      'train as a member until the run ends, under LEARN or the default protocol; after a stop or a crash, resume with --data, and repeat --trainer',
     )
     .configureHelp(withShortHelp(program, commonUpOptions))
     .optionsGroup(mainOptions)
@@ -225,12 +225,12 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
     )
     .option(
       '--data <dir>',
-      `state directory, for the peer's key, membership and model; not the training data (default: ${founderDirectory}, or .medoid/peer-1, ...)`,
+      `state directory, for the member's key, membership and model; not the training data (default: ${founderDirectory}, or .medoid/peer-1, ...)`,
     )
     .addOption(trainingOptions().trainer)
     .option(
       '--dataset <path>',
-      "file or directory with this peer's training data; medoid data --help lists the formats",
+      "file or directory with this member's training data; medoid data --help lists the formats",
     )
     .option(
       '--listen <multiaddr>',
@@ -245,15 +245,15 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
     .optionsGroup('Network options:')
     .option(
       '--announce <multiaddr>',
-      'public address that other peers connect to, if it differs from --listen; repeatable',
+      'public address that other members connect to, if it differs from --listen; repeatable',
       addressList,
       [],
     )
     .option(
       '--admit-anyone',
-      'as the founder of a swarm without listed members, give its places to the first peers that ask from any machine; only for a network that you control',
+      'as the founder of a swarm without listed members, give its places to the first daemons that ask from any machine; only for a network that you control',
     )
-    .option('--dial-only', 'make only outgoing connections; other members relay messages to this peer')
+    .option('--dial-only', 'make only outgoing connections; other members relay messages to this member')
     .option('--upnp', 'ask the router, by UPnP, to forward the port of --listen')
     .option(
       '--certificate <file>',
@@ -271,21 +271,21 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
     )
     .option(
       '--publish-metrics',
-      "share the metrics on this peer's test data, and the findings about its data, with the other members",
+      "share the metrics on this member's test data, and the findings about its data, with the other members",
     )
     .option('--no-publish-metrics', 'stop sharing metrics and findings, after a start with --publish-metrics')
     .option(
       '--publish-scores',
-      "share grouped scores of the final model on this peer's test data, once, for the AUC and ROC curve of all sites",
+      "share grouped scores of the final model on this member's test data, once, for the AUC and ROC curve of all sites",
     )
     .option('--no-publish-scores', 'share no scores, after a start with --publish-scores')
     .option(
       '--publish-own',
-      "share this peer's gain over training alone, and grouped scores of its personalised model, once; it then waits for the others that do so",
+      "share this member's gain over training alone, and grouped scores of its personalised model, once; it then waits for the others that do so",
     )
     .option('--no-publish-own', 'share neither, after a start with --publish-own')
     .addOption(minCountOption())
-    .option('--evaluate-only', 'never train: refuse a swarm whose membership.evaluators lacks this peer')
+    .option('--evaluate-only', 'never train: refuse a swarm whose membership.evaluators lacks this member')
     .option('--common-test <path>', 'test data that all members have; the model is measured on them too')
     .option('--calibration', 'calibrate the outputs again, after a start with --no-calibration')
     .option(
@@ -374,7 +374,7 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
     .optionsGroup('Options for experiments:')
     .option(
       '--colluders <peers>',
-      'peers that attack together with this one: peer ids, separated by commas',
+      'members that attack together with this one: peer ids, separated by commas',
       list,
       [],
     )
@@ -412,10 +412,10 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
 export function declareStatus(program: Command, { print }: CommandContext): void {
   program
     .command('status')
-    .description('show the status of the peers that run on this machine, or else how their runs ended')
-    .option('--data <dir>', 'show only the peer with this state directory (default: all under .medoid)')
+    .description('show the status of the members that run on this machine, or else how their runs ended')
+    .option('--data <dir>', 'show only the member with this state directory (default: all under .medoid)')
     .option('--all', 'list every member of a swarm with more than 16')
-    .option('--json', 'print one line of JSON for each peer', false)
+    .option('--json', 'print one line of JSON for each member', false)
     .option(
       '--threshold <p>',
       'show only the results of --publish-scores, with sensitivity and specificity at this probability (default: 0.5)',
@@ -446,7 +446,7 @@ export function declareMembers(program: Command, { print }: CommandContext): voi
       '[change...]',
       'add NEW, remove OLD, or replace OLD NEW, where OLD and NEW are names or peer ids; withdraw ID takes back a vote; round-limit TIME limits the training in a round, and auto withdraws that vote; patience TIME gives slow members that much longer, such as 3h, or auto; end ends the run after the current round, and withdraw end takes that back',
     )
-    .option('--data <dir>', 'state directory of your peer (default: the only one that runs under .medoid)')
+    .option('--data <dir>', 'state directory of your member (default: the only one that runs under .medoid)')
     .option(
       '--outside-proof',
       'vote even if the changed swarm tolerates fewer attackers, or no proof covers it',
@@ -472,8 +472,8 @@ export function declareMembers(program: Command, { print }: CommandContext): voi
 export function declareOpen(program: Command, { print, signal }: CommandContext): void {
   program
     .command('open')
-    .description("show a peer's current and earlier runs in the browser")
-    .option('--data <dir>', 'state directory of the peer (default: that of the latest run under .medoid)')
+    .description("show a member's current and earlier runs in the browser")
+    .option('--data <dir>', 'state directory of the member (default: that of the latest run under .medoid)')
     .option('--no-browser', 'only print the address')
     .addHelpText('after', examples('medoid open', 'medoid open --data .medoid/peer-1 --no-browser'))
     .action(async (flags: OpenFlags) => {
@@ -566,8 +566,8 @@ export function declareDemo(program: Command, { screen, signal }: CommandContext
     program
       .command('demo')
       .description('train a model in a swarm on this machine, with attackers in it, and show the result')
-      .option('--peers <n>', 'number of peers; each runs in its own process', wholeNumber, 7)
-      .option('--byzantine <b>', 'number of peers that attack', wholeNumber, 2)
+      .option('--peers <n>', 'number of members; each runs in its own process', wholeNumber, 7)
+      .option('--byzantine <b>', 'number of members that attack', wholeNumber, 2)
       .option(
         '--attack <attacks>',
         'an attack or a script for each attacker, separated by commas; the last one applies to the remaining attackers',
@@ -575,14 +575,14 @@ export function declareDemo(program: Command, { screen, signal }: CommandContext
       )
       .addOption(
         learnOption(
-          'use the protocol LEARN with this rule; the defaults are then 1 attacker, as many peers as that needs, and 200 rounds',
+          'use the protocol LEARN with this rule; the defaults are then 1 attacker, as many members as that needs, and 200 rounds',
           ['rule', 'modelRule'],
         ),
       )
       .option('--private', 'train with differential privacy, a smaller model and the rule history')
       .option(
         '--epsilon <e>',
-        'maximum epsilon that each peer spends; implies --private (default: 3)',
+        'maximum epsilon that each member spends; implies --private (default: 3)',
         decimalNumber,
       )
       .option('--rule <rule>', 'rule that aggregates gradients, or a file that exports one', 'lenient>clamp')

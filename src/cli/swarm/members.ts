@@ -255,10 +255,10 @@ export function formatMembers(status: DaemonStatus, all = false): string[] {
     [
       peer,
       ...(width === 0 ? [] : [name.padEnd(width)]),
-      role,
+      ...(role === 'peer' ? [] : [role]),
       ...(roster === undefined ? [] : [describeShare(roster, peer)]),
-      self ? 'this peer' : connected ? 'connected' : 'away     ',
-      lastHeardStep === 0 ? 'not heard yet' : `heard in step ${lastHeardStep}`,
+      self ? 'this member' : connected ? 'connected' : 'away     ',
+      lastHeardStep === 0 ? 'not heard yet' : `heard in round ${lastHeardStep}`,
       ...(roundLimitVoteMs === undefined
         ? []
         : [`votes for a round limit of ${formatDuration(roundLimitVoteMs)}`]),

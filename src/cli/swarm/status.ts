@@ -182,7 +182,7 @@ export function formatStatus(directory: string, status: ShownStatus, all = false
     ...(status.names?.[status.peer] === undefined ? [] : [`name       ${nameOf(status.peer)}`]),
     `swarm      ${swarm.name} ${swarm.id}`,
     `settings   ${swarmLine(swarm)}, ${describeModel(swarm.model)}`,
-    ...(status.role === undefined ? [] : [`role       ${status.role}`]),
+    ...((status.role ?? 'peer') === 'peer' ? [] : [`role       ${status.role}`]),
     ...attendanceLines(status, 'absent     ', isBrief),
     ...underLabel('missing    ', missingSentences(missingNotes(status))),
     `proof      ${shortStanding(status.standing, status.outsideProof)}`,
@@ -191,7 +191,7 @@ export function formatStatus(directory: string, status: ShownStatus, all = false
       ? ['           that ledger is missing, damaged or outdated here, so more may have been spent']
       : []),
     ...(status.attack === undefined ? [] : [`attack     ${status.attack}`]),
-    `step       ${shownStep(status)} of ${swarm.steps}: ${ended === 'finished' || ended === 'failed' ? 'done' : `${status.phase}, ${describeActivity(status)}`}`,
+    `round      ${shownStep(status)} of ${swarm.steps}: ${ended === 'finished' || ended === 'failed' ? 'done' : `${status.phase}, ${describeActivity(status)}`}`,
     ...endingLines(status, 'ended      '),
     ...(isLarge ? overviewLines(status, all) : []),
     ...(status.stallAdvice === undefined ? [] : [`pause      ${status.stallAdvice}`]),
@@ -206,7 +206,7 @@ export function formatStatus(directory: string, status: ShownStatus, all = false
     ...(evaluation === undefined
       ? []
       : [
-          `measured   ${evaluationText(evaluation)} at step ${shownStep({ ...status, step: evaluation.step })}${evaluation.samples === 0 ? '' : `, on ${evaluation.samples} samples`}`,
+          `measured   ${evaluationText(evaluation)} at round ${shownStep({ ...status, step: evaluation.step })}${evaluation.samples === 0 ? '' : `, on ${evaluation.samples} samples`}`,
         ]),
     ...(evaluation?.common === undefined
       ? []
@@ -221,11 +221,7 @@ export function formatStatus(directory: string, status: ShownStatus, all = false
     ...(status.verdictText === undefined ? [] : [`verdict    ${status.verdictText}`]),
     ...modelLines(status),
     `time       compute ${share(times.compute)}, network ${share(times.network)}, rule ${share(times.rule)}, waiting ${share(times.waiting)}`,
-    `rounds     ${status.unprovenRounds} beyond the proof, ${status.fallbackRounds} by trimmed mean instead of the rule; ${status.refusedSteps} steps left the model unchanged`,
-    // Programs may parse the line above, so its wording stays.
-    ...(status.unprovenRounds + status.fallbackRounds === 0
-      ? []
-      : ['           the first two figures count exchanges, of which a round may have several']),
+    `exchanges  ${status.unprovenRounds} beyond the proof, ${status.fallbackRounds} by trimmed mean instead of the rule; ${status.refusedSteps} rounds left the model unchanged`,
     ...shrinkingLines(status),
     `traffic    ${megabytes(status.bytesIn)} in, ${megabytes(status.bytesOut)} out; memory ${megabytes(status.rssBytes)}`,
     ...(datagrams === undefined
@@ -289,8 +285,8 @@ function memberLines(member: MemberView, isAwaited: boolean, nameOf: (peer: stri
   const details = [
     size && `size ${size.toLocaleString('en')}`,
     history &&
-      `ignored in ${history.ignored} of ${history.ignored + history.counted} steps since this peer started`,
-    missedBy && `missed steps (${describeMisses(missedBy)})`,
+      `ignored in ${history.ignored} of ${history.ignored + history.counted} rounds since this member started`,
+    missedBy && `missed rounds (${describeMisses(missedBy)})`,
     waitedMs >= 1000 && `waited for ${formatDuration(waitedMs)} in all`,
     influence?.weight !== undefined &&
       `weight ${(100 * influence.weight).toFixed(influence.weight > 0 && influence.weight < 0.01 ? 1 : 0)} %`,
@@ -301,9 +297,9 @@ function memberLines(member: MemberView, isAwaited: boolean, nameOf: (peer: stri
     ...member.waits,
     ...member.remarks,
   ].filter(Boolean)
-  const work = member.evaluatesOnly ? '' : `, last heard at step ${lastHeardStep}, missed ${missed}`
+  const work = member.evaluatesOnly ? '' : `, last heard at round ${lastHeardStep}, missed ${missed}`
   return [
-    `member     ${name} ${role}, ${self ? 'this peer' : state}${work}${connected ? linkText(member, nameOf) : ''}`,
+    `member     ${name} ${role === 'peer' ? '' : `${role}, `}${self ? 'this member' : state}${work}${connected ? linkText(member, nameOf) : ''}`,
     ...(details.length === 0 ? [] : [`           ${details.join(', ')}`]),
   ]
 }

@@ -1,6 +1,7 @@
 /** Shows the peer of `medoid up` on the terminal. */
 
 import { spawn } from 'node:child_process'
+import { resultReporter } from '../../results/dashboard/progress-line.ts'
 import type { DaemonStatus } from '../../results/status/status.ts'
 import type { Screen } from '../../util/terminal/terminal.ts'
 import { startupLines } from '../shared/peer-lines.ts'
@@ -21,6 +22,8 @@ interface WatchFlags {
 export class PeerWatch implements Disposable {
   readonly #output: PeerOutput
   readonly #screen: Screen
+  readonly #resultLine = resultReporter()
+  #steps = 0
   #timer: NodeJS.Timeout | undefined
 
   constructor(output: PeerOutput, screen: Screen) {
@@ -32,6 +35,7 @@ export class PeerWatch implements Disposable {
   start(data: string, flags: WatchFlags, read: () => DaemonStatus): void {
     const { say, show, isTerminal } = this.#output
     const status = read()
+    this.#steps = status.swarm.steps
     const lines = startupLines(data, status, joinWords(flags))
     // The `join` line has the id and the addresses too.
     const isShort = isTerminal && status.addresses.length > 0
@@ -39,6 +43,11 @@ export class PeerWatch implements Disposable {
     notifyReady(lines[0] ?? '')
     show(status)
     this.#timer = setInterval(() => show(read()), this.#screen.isLive && !flags.json ? liveMs : plainMs)
+  }
+
+  showResult(evaluation: DaemonStatus['evaluation']): void {
+    const line = this.#resultLine(evaluation, this.#steps)
+    if (line !== undefined) this.#output.say(line)
   }
 
   /** Leaves the status line as it is. */

@@ -151,7 +151,7 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
   let script: PeerScript | undefined
   const roundStop: RoundStop = new RoundStop(context.signal, (ms) => {
     if (script?.trainer?.health() === 'restarting') return roundStop.release()
-    log.info(`this peer has ${ms / 1000} s to finish its round`)
+    log.info(`this member has ${ms / 1000} s to finish its round`)
     for (const name of ['SIGINT', 'SIGTERM']) process.once(name, () => roundStop.release())
   })
   roundStop.onUnfinished = (step) =>
@@ -191,7 +191,10 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
         learnerFor: (swarm) => learnerFor(swarm).then((learner) => checkReport().then(() => learner)),
       }),
       answerPoll: foundsStudyRun(origin) ? relayPollsToSupervisor() : undefined,
-      onEvaluation: record.addMeasurement,
+      onEvaluation(evaluation) {
+        record.addMeasurement(evaluation)
+        watch.showResult(evaluation)
+      },
       onPublished: record.addPublished,
       onSettings: (settings) => record.noteSettings(settings, options.publishMetrics === true),
       onRunning(status) {
@@ -199,7 +202,7 @@ export async function up(words: UpFlags, context: UpContext): Promise<DaemonRepo
         keepCurvesAfterMissedRun(data, origin, status().swarm)
         watch.start(data, flags, status)
         void record.start(state, status, { page: flags.page ?? true, asked }).then((url) => {
-          if (url !== undefined && !flags.json) screen.print(`page    ${url}`)
+          if (url !== undefined && !flags.json) screen.print(`dashboard ${url}`)
         })
       },
       onFinished: (ofDaemon, publishOwn) =>
@@ -355,7 +358,7 @@ async function conclude(
   // 8. The script ends.
   const report = await finishScript(ofDaemon, record, trainer)
   watch.settle()
-  for (const line of conclusionLines(report, data)) say(line)
+  for (const line of conclusionLines(report, data, output.hasWarned)) say(line)
   if (report.isRepeated && record.settings)
     for (const line of repeatedRunLines(data, report.peer, record.settings)) say(line)
 

@@ -97,7 +97,7 @@ export class AttendanceKeeper {
     if (this.isLatecomer) log.info('the run has started without this member, which joins it now')
     else if (absent.length === 0)
       log.info('the swarm is complete', { members: members.length, role: tracker.role })
-    else if (wasAdded) log.info('the members have admitted this peer, which joins their run now')
+    else if (wasAdded) log.info('the members have admitted this member, which joins their run now')
     else log.info('starting without some members, which may join later', { absent: absent.join(',') })
     await waitForFollowers(waiting, () => wasAdded || this.isLatecomer)
   }

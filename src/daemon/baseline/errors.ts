@@ -31,9 +31,9 @@ export const verdictSentences: Sentences<VerdictProblem> = {
   /** Warning: `--baseline`, `--personalise` or `--metric` can have no effect at this member. */
   COMMAND_IDLE_OPTION: ({ option, reason, remedy }) =>
     `${option} has no effect, because ${reason}. ${remedy}.`,
-  /** No peer has run in this state directory. */
+  /** No daemon has run in this state directory. */
   COMMAND_NO_RUNS: ({ data }) =>
-    `No peer has run in ${data}. Start one with medoid up, or name another state directory with --data. A study keeps one for each run in runs/NNN/state, and rehearsals record in .medoid/rehearsal.`,
+    `No daemon has run in ${data}. Start one with medoid up, or name another state directory with --data. A study keeps one for each run in runs/NNN/state, and rehearsals record in .medoid/rehearsal.`,
 }
 
 export const verdictError = createErrorFactory(verdictSentences)

@@ -40,15 +40,15 @@ function cellsOf(name: string, { test, judgement }: FineTuning): Cells {
   const values = found &&
     metric !== 'accuracy' && {
       [`${metric} together`]: formatValue(found.values[1]),
-      [`${metric} own`]: formatValue(found.values[0]),
+      [`${metric} personalised`]: formatValue(found.values[0]),
     }
   return {
-    peer: name,
+    member: name,
     'test samples': test?.samples ? `${test.samples}` : '',
     together: accuracy(test?.together),
-    own: accuracy(test?.own),
+    personalised: accuracy(test?.own),
     'loss together': formatValue(test?.together.loss),
-    'loss own': formatValue(test?.own.loss),
+    'loss personalised': formatValue(test?.own.loss),
     ...values,
     ...(found && { [`gain in ${metric}`]: formatGain(found) }),
   }
@@ -64,7 +64,7 @@ export function fineTuningLines(results: ReadonlyMap<string, FineTuning>): strin
     ? ', with the 95 % confidence interval of the gain'
     : ''
   return [
-    `The global and the personalised model on each peer's own test samples${interval}:`,
+    `The global and the personalised model on each member's own test samples${interval}:`,
     ...tableOf(Array.from(results, ([name, result]) => cellsOf(name, result))),
     '',
     ...sentencesOf(judgements, (names, judgement) => metricSentence(listMembers(names), judgement)),

@@ -146,6 +146,6 @@ function ownModelLines(models: readonly (readonly [string, OwnModel])[]): string
     `The personalised model of ${listMembers(names)} is ${describeCandidate(model)}.`
   return [
     ...sentencesOf(new Map(models), madeOf),
-    `${models.length} peers also have a personalised model, such as ${first[1].path}`,
+    `${models.length} members also have a personalised model, such as ${first[1].path}`,
   ]
 }

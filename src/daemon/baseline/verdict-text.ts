@@ -52,21 +52,21 @@ function scoreCells(name: string, verdict: MemberVerdict): Cells {
   }
   const missing = (text: string) => (together.metrics === undefined || decidedBy === 'loss' ? text : '')
   const metrics = Object.keys(together.metrics ?? {}).flatMap((metric) =>
-    Object.entries({ together, alone, own }).map(([model, score]) => [
+    Object.entries({ together, alone, personalised: own }).map(([model, score]) => [
       `${printable(metric, 32)} ${model}`,
       formatValue(score?.metrics?.[metric]),
     ]),
   )
   return {
-    peer: name,
+    member: name,
     'test samples': samples === 0 ? '' : `${samples}`,
     together: accuracy(together),
     alone: accuracy(alone),
-    own: accuracy(own),
+    personalised: accuracy(own),
     'most frequent class': accuracy(mostFrequent),
     'loss together': together.loss?.toPrecision(4) ?? missing('not finite'),
     'loss alone': alone === null ? 'diverged' : (alone.loss?.toPrecision(4) ?? missing('not finite')),
-    'loss own': formatValue(own?.loss),
+    'loss personalised': formatValue(own?.loss),
     ...Object.fromEntries(metrics),
   }
 }
@@ -74,13 +74,13 @@ function scoreCells(name: string, verdict: MemberVerdict): Cells {
 function gainCells(name: string, judgement: Judgement) {
   const { values, together, fineTuned } = judgement
   return {
-    peer: name,
+    member: name,
     metric: metricName(judgement),
     together: formatValue(values.together),
     alone: formatValue(values.alone),
-    own: formatValue(values.own),
+    personalised: formatValue(values.own),
     'gain together': formatGain(together),
-    'gain own': formatGain(fineTuned),
+    'gain personalised': formatGain(fineTuned),
   }
 }
 
@@ -94,7 +94,9 @@ export function verdictLines(verdicts: ReadonlyMap<string, MemberVerdict>, isPri
     }),
   )
   return [
-    ...(hasIntervals ? ["Accuracy on each peer's own test samples, with its 95 % confidence interval:"] : []),
+    ...(hasIntervals
+      ? ["Accuracy on each member's own test samples, with its 95 % confidence interval:"]
+      : []),
     ...tableOf(Array.from(verdicts, ([name, verdict]) => scoreCells(name, verdict))),
     '',
     ...gainLines(judgements),
@@ -107,7 +109,7 @@ function gainLines(judgements: ReadonlyMap<string, Judgement>): string[] {
   if (judgements.size === 0) return []
   const all = [...judgements.values()]
   const ofOwn = all.some(({ fineTuned }) => fineTuned?.interval)
-    ? ` (for own, ${100 * furtherConfidence} %)`
+    ? ` (for personalised, ${100 * furtherConfidence} %)`
     : ''
   const interval = all.some(({ together }) => together?.interval)
     ? `, with its 95 % confidence interval${ofOwn}`

@@ -79,7 +79,11 @@ async function checkStateDirectory(options: EmbeddedPeerOptions): Promise<void> 
     await rejectDatasetAsStateDirectory(data)
   } catch (error) {
     if (!isCodedError(error)) throw error
-    throw badOption('data', data, "a directory for this peer's key and model. Name your samples with dataset")
+    throw badOption(
+      'data',
+      data,
+      "a directory for this member's key and model. Name your samples with dataset",
+    )
   }
 }
 

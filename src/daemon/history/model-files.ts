@@ -1,7 +1,7 @@
 /** Finds the models of a finished run on disk, for `medoid status` and the dashboard. */
 import { existsSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
-import { ownCurve } from '../../results/dashboard/swarm-source.ts'
+import { ownCurve } from '../../results/dashboard/member-view.ts'
 import { openWeightFile } from '../../results/record/weights.ts'
 import type { ModelFiles, SwarmState } from '../../results/status/run-content.ts'
 import type { DaemonStatus } from '../../results/status/status.ts'

@@ -2,7 +2,8 @@
 
 import type { StepEvaluation } from '../../results/dashboard/figures.ts'
 import { swarmLine } from '../../results/dashboard/progress-line.ts'
-import { ownCurve, SwarmSource } from '../../results/dashboard/swarm-source.ts'
+import { ownCurve, shownLabel } from '../../results/dashboard/member-view.ts'
+import { SwarmSource } from '../../results/dashboard/swarm-source.ts'
 import type { ModelFiles, ReportedFigures, WatchedPeer } from '../../results/status/run-content.ts'
 import type { DaemonStatus } from '../../results/status/status.ts'
 import type { SwarmSettings } from '../../settings/swarm-file/swarm-schema.ts'
@@ -113,7 +114,7 @@ export class PeerRecord implements AsyncDisposable {
 
   get name(): string {
     const status = this.#read?.()
-    return status?.names?.[status.peer] ?? ownCurve
+    return status?.names?.[status.peer] ?? shownLabel(ownCurve)
   }
 
   /** The verdict and the own model of this run, also from an earlier start. */

@@ -194,7 +194,7 @@ export async function rejectDatasetAsStateDirectory(data: string): Promise<void>
   for (const pattern of [picturePattern, tablePattern, arrayPattern]) {
     const found = await findFiles(data, pattern).catch(() => undefined)
     if (found === undefined || found.train.length === 0) continue
-    const allowed = "a directory for this peer's key and model. Name your samples with --dataset"
+    const allowed = "a directory for this member's key and model. Name your samples with --dataset"
     throw commandError({ code: 'COMMAND_BAD_OPTION', option: '--data', value: data, allowed })
   }
 }

@@ -222,7 +222,7 @@ function checkOwnId(address: string, { peer }: Identity, log: Log): void {
   const own = all.filter((one) => one.endsWith(`/p2p/${peer}`))
   if (own[0] === undefined) return
   const reason =
-    "it ends in this peer's own id. Pass the address of another member, or give a new member its own directory with --data"
+    "it ends in this member's own id. Pass the address of another member, or give a new member its own directory with --data"
   const isLeftOut = own.length < all.length
   const error = peerError({ code: 'PEER_BAD_ADDRESS', address: own[0], reason, isLeftOut })
   if (!isLeftOut) throw error

@@ -81,7 +81,7 @@ export async function gatherMembers(options: GatherMembersOptions): Promise<Gath
       options.log[isBrief ? 'debug' : 'info'](`${heading}: ${line}`)
   }
   if (isJoining && policy === 'listed')
-    show('the swarm lists these other peers', [swarm.document.founder, ...peers])
+    show('the swarm lists these other members', [swarm.document.founder, ...peers])
   const server = new AdmissionServer({
     names: options.names,
     host: host.node,

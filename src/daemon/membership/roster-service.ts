@@ -161,7 +161,8 @@ export class RosterService implements Pick<RosterControl, 'request' | 'withdraw'
 
   async withdraw(id: string): Promise<void> {
     const kept = this.#requests.filter(({ proposal }) => proposalId(proposal) !== id)
-    if (kept.length === this.#requests.length) throw badChange(`this peer has no open vote with the id ${id}`)
+    if (kept.length === this.#requests.length)
+      throw badChange(`this member has no open vote with the id ${id}`)
     this.#requests = kept
     this.#votes.renew()
     await this.#store()
@@ -209,7 +210,7 @@ export class RosterService implements Pick<RosterControl, 'request' | 'withdraw'
     }
     const others = this.#requests.filter((one) => !isSameProposal(one.proposal, proposal))
     if (others.length >= maxOpenVotes)
-      throw badChange(`this peer has ${maxOpenVotes} open votes, so withdraw one first`)
+      throw badChange(`this member has ${maxOpenVotes} open votes, so withdraw one first`)
     this.#requests = [...others, request]
     this.#votes.renew()
   }
@@ -294,7 +295,7 @@ export class RosterService implements Pick<RosterControl, 'request' | 'withdraw'
     this.#stored = this.#stored
       .then(() => store({ changes: history.changes, requests: [...this.#requests] }))
       .catch((error: Error) =>
-        log.warn('the votes of this peer could not be saved', { reason: error.message }),
+        log.warn('the votes of this member could not be saved', { reason: error.message }),
       )
     return this.#stored
   }

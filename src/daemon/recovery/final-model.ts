@@ -59,7 +59,7 @@ const actions = {
 } satisfies Record<FinalDecision['is'], string>
 
 const describeDecision = ({ is, reason }: FinalDecision): string =>
-  `this peer ${actions[is]}, because ${reason}`
+  `this member ${actions[is]}, because ${reason}`
 
 /** An attacker could attest one honest model after another, and each would cost a download. */
 const maxDownloads = 3

@@ -43,7 +43,7 @@ export class ServedModels {
     const model = this.#options.latest()
     // Neither the initial model nor a blend is the result of a round, so no member must train on from it.
     if (model === undefined || model.step === 0 || model.isBlend)
-      throw new Error('this peer has no trained model yet')
+      throw new Error('this member has no trained model yet')
     const { parts = [] } = this.#snapshotFor(peer, model, digest) ?? {}
     let start = 0
     for (const part of parts) {

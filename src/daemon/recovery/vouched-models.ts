@@ -85,7 +85,7 @@ export class VouchedModels implements ModelSource {
       })
       return own
     }
-    log.info('the run has ended without this peer, which has now received the final model', {
+    log.info('the run has ended without this member, which has now received the final model', {
       member: holder,
     })
     this.isFromRestartedMember = !greeter.states.get(holder)?.isGreeted

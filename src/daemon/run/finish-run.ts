@@ -109,7 +109,7 @@ async function takeCommonModel(
     whileDownloading: (download) => waiting.rounds.whileOutsideRounds(download),
     async onModel(model) {
       log.info(
-        'the last round has left the members with different models, so this peer takes their common one',
+        'the last round has left the members with different models, so this member takes their common one',
       )
       recovery.onModel(model)
       await learner.load(model.parameters, { isLent: true })

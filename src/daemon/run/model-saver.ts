@@ -50,7 +50,7 @@ export class ModelSaver {
     }
 
     if (recovery !== undefined && !isLast && !this.#pace.isDue) return recovery.save()
-    await this.#saveBoth(step)
+    await this.#saveBoth(step, isLast)
   }
 
   /**
@@ -76,7 +76,7 @@ export class ModelSaver {
     return (directory) => opened.save(directory, { ...modelMetadata(term.swarm, step), ...statistics })
   }
 
-  async #saveBoth(step: Step): Promise<void> {
+  async #saveBoth(step: Step, isLast: boolean): Promise<void> {
     const { run, recovery, stored } = this.#options
     const { options, data, log } = run.peer
     const write = this.writerOf(step)
@@ -91,9 +91,11 @@ export class ModelSaver {
       else if (stored.isFinished && options.learner === undefined) await restoreOnnx(data, write)
     }
 
+    // The first line tells the user where the model is.
+    const level = isLast || !this.#hasSaved ? 'info' : 'debug'
     this.#hasSaved = true
     this.#pace.noteWritten()
-    log.info(isStored ? 'the stored model is kept' : 'model written', { step, path: this.path })
+    log[level](isStored ? 'the stored model is kept' : 'model written', { step, path: this.path })
   }
 }
 

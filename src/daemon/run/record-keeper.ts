@@ -251,7 +251,7 @@ export class RecordKeeper {
 
   /** Yields the signed weights, for members that compare models. */
   async *weights(offset: number): AsyncGenerator<Uint8Array> {
-    if (this.#own === undefined) throw new Error('this peer has signed no model')
+    if (this.#own === undefined) throw new Error('this member has signed no model')
     yield* (await openWeightFile(modelPath(this.#member.peer.data))).data(offset)
   }
 

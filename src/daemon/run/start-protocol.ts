@@ -12,7 +12,6 @@ import { memberCount } from '../../peer/membership/roster.ts'
 import type { ReturnOptions, RunOptions } from '../../protocols/protocol.ts'
 import { type MemberRunOptions, runOptions, scheduleOf } from '../../protocols/run-options.ts'
 import { traitsOf } from '../../protocols/traits.ts'
-import { describeGradientSize } from '../../settings/swarm-file/gradient-size.ts'
 import { pausesInOutage } from '../../settings/swarm-file/pausing.ts'
 import { missTexts } from '../../util/format.ts'
 import { logLineOf, silentLog } from '../../util/log.ts'
@@ -35,7 +34,6 @@ export function startProtocol(options: TrainOptions, signal: AbortSignal): Async
   const { mesh, learner, swarm, recovery } = options
   const { protocol, settings } = swarm
   const { steps } = settings.training
-  for (const sentence of describeGradientSize(swarm)) options.log.info(sentence)
   const round = roundOptions(options)
   const { wait } = round
   const stallAdvice = () => (signal.aborted ? undefined : options.tracker.status().stallAdvice)
@@ -239,7 +237,7 @@ function recoveryReports(
       if (step > first) {
         log.info(...logLineOf(daemonError({ code: 'DAEMON_RETURNED', ...returned })))
         tracker.histories.watchOwn(next, (cause) =>
-          log.info(`this peer has missed round ${shown(next)} after all: ${missTexts[cause]}`),
+          log.info(`this member has missed round ${shown(next)} after all: ${missTexts[cause]}`),
         )
       }
       tracker.enterPhase('learning', 'starting')

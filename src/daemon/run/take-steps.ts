@@ -119,5 +119,5 @@ function logStep(
       step,
       peers: gradient.uncommitted.join(','),
     })
-  if (refusal !== undefined) log.warn(`step ${step} left the model unchanged: ${refusal}`)
+  if (refusal !== undefined) log.warn(`round ${step} left the model unchanged: ${refusal}`)
 }

@@ -64,7 +64,7 @@ async function waitUntilReady(options: TrainOptions, signal: AbortSignal): Promi
   tracker.enterPhase('ready', 'waiting for all to be ready')
 
   if (options.isRepeated) {
-    log.info('this peer has taken part in the whole run already', { step: recovery?.savedStep })
+    log.info('this member has taken part in the whole run already', { step: recovery?.savedStep })
     return
   }
   // If members may return, the rules of recovery decide when the first step begins.

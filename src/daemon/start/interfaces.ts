@@ -71,4 +71,4 @@ export function refuseOpenNetwork(swarm: Places, options: InterfaceOptions): voi
 }
 
 export const onlyLocalPeers =
-  'this swarm lists no members, so only peers on this machine can join. For other machines, list their ids with medoid init --admit, or pass --admit-anyone'
+  'this swarm lists no members, so only daemons on this machine can join. For other machines, list their ids with medoid init --admit, or pass --admit-anyone'

@@ -81,7 +81,7 @@ export async function openMesh(options: MeshOptions, cleanup: Cleanup): Promise<
 }
 
 function memberFault({ peer, kind, tag }: Fault): PeerFault {
-  const evidence = tag && `first in step ${tag.step}, in its message ${formatTag(tag)}`
+  const evidence = tag && `first in round ${tag.step}, in its message ${formatTag(tag)}`
   const spoiltStep = spoilsMessage(kind) ? tag?.step : undefined
   return { peer, code: kind, message: faultKinds[kind][1], evidence, spoiltStep, isMember: true }
 }

@@ -54,12 +54,12 @@ export const stateSentences: Sentences<StateProblem> = {
    * metric, or has other samples.
    */
   DAEMON_BAD_METRIC: ({ metric, reason }) => `Cannot compare models by "${printable(metric)}": ${reason}.`,
-  /** Another peer uses this state directory. On a network disk, a crashed machine's lock may last two minutes. */
+  /** Another daemon uses this state directory. On a network disk, a crashed machine's lock may last two minutes. */
   DAEMON_DATA_IN_USE: ({ data, pid, host }) =>
-    `${pid === undefined ? 'Another process' : `Process ${pid} on ${host}`} runs a peer in ${data}. Stop it, or choose another directory with --data.`,
+    `${pid === undefined ? 'Another process' : `Process ${pid} on ${host}`} runs a daemon in ${data}. Stop it, or choose another directory with --data.`,
   /** Warning: A state file is damaged. Repeat any vote that it held. */
   DAEMON_FILE_SET_ASIDE: ({ path, aside }) =>
-    `${path} is damaged, and is now ${aside}. This peer treats the file as missing. Check the disk.`,
+    `${path} is damaged, and is now ${aside}. This member treats the file as missing. Check the disk.`,
   /**
    * The command needs a state file that is damaged.
    *
@@ -91,25 +91,25 @@ export const stateSentences: Sentences<StateProblem> = {
       : `${data} has format ${stored.format}, from medoid ${printable(String(stored.medoid))}, and this medoid reads formats up to ${newest}. Upgrade medoid, or choose another directory with --data. The number is in format.json.`,
   /** A member's vector cannot be kept on disk. */
   DAEMON_CANNOT_STREAM: ({ data, reason }) =>
-    `Cannot keep the vectors of members in ${data}: ${printable(reason)}. Make room on the disk and start the peer again, or start it with --no-stream.`,
-  /** The peer cannot record what it sends, so it publishes nothing. */
+    `Cannot keep the vectors of members in ${data}: ${printable(reason)}. Make room on the disk and start the member again, or start it with --no-stream.`,
+  /** The member cannot record what it sends, so it publishes nothing. */
   DAEMON_CANNOT_RECORD: ({ data, file = 'floor.json', reason }) =>
-    `Cannot write ${data}/${file}: ${printable(reason)}. The peer has published nothing that is not recorded there. Make room on the disk, and start the peer again with the same command.`,
+    `Cannot write ${data}/${file}: ${printable(reason)}. The member has published nothing that is not recorded there. Make room on the disk, and start the member again with the same command.`,
   /** Warning: The current round cannot be saved for a restart. */
   DAEMON_ROUND_NOT_SAVED: ({ data, reason }) =>
-    `Cannot save the current round in ${data}: ${printable(reason, 400)}. The peer goes on, but a restart could cost a round. Make room on the disk.`,
+    `Cannot save the current round in ${data}: ${printable(reason, 400)}. The member goes on, but a restart could cost a round. Make room on the disk.`,
   /** The stored local tensors lack rounds, as after a full disk. */
   DAEMON_LOCAL_TENSORS_STALE: ({ data }) =>
     `The script could not save its local tensors in ${data}, so they lack its last rounds, and may not fit the model. Make room on the disk if it is full, and train more rounds.`,
   /** Warning: The saved round is missing or damaged. */
   DAEMON_ROUND_NOT_RESUMED: ({ path }) =>
-    `${path} is missing or damaged, so this peer skips any round in which it has sent. Check the disk.`,
+    `${path} is missing or damaged, so this member skips any round in which it has sent. Check the disk.`,
   /**
-   * Warning: A model could not be written. The peer ends only once its final model is saved, and Ctrl-C discards that
+   * Warning: A model could not be written. The member ends only once its final model is saved, and Ctrl-C discards that
    * model.
    */
   DAEMON_MODEL_NOT_SAVED: ({ step, reason }) =>
-    `The model of round ${step} could not be saved, and the peer goes on. Make room on the disk: the final model is kept in memory until it can be written. ${printable(reason, 400)}`,
+    `The model of round ${step} could not be saved, and the member goes on. Make room on the disk: the final model is kept in memory until it can be written. ${printable(reason, 400)}`,
 }
 
 export const stateError = createErrorFactory(stateSentences)

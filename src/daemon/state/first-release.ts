@@ -66,7 +66,7 @@ export function firstReleaseError(run: FirstReleaseRun): Error {
 }
 
 function modelText({ model, settings }: FirstReleaseRun): string {
-  return model === undefined ? 'no model' : `the model of step ${model.step} of ${settings.training.steps}`
+  return model === undefined ? 'no model' : `the model of round ${model.step} of ${settings.training.steps}`
 }
 
 export function describeFirstReleaseRun(run: FirstReleaseRun): string[] {
@@ -74,7 +74,7 @@ export function describeFirstReleaseRun(run: FirstReleaseRun): string[] {
   const { name, n, f, agreement } = settings
   const accuracy = model?.accuracy === undefined ? '' : `, accuracy ${model.accuracy}`
   return [
-    `release    ${data} was written by medoid 0.1.0 (the preview), which recorded no page and could not resume a run`,
+    `release    ${data} was written by medoid 0.1.0 (the preview), which recorded nothing for the dashboard and could not resume a run`,
     `peer       ${peer ?? 'its key is missing'}`,
     `swarm      ${printable(name)} ${swarmId}`,
     `settings   ${agreement.protocol}: n = ${n}, f = ${f}, ${agreement.rule}, ${settings.model}`,

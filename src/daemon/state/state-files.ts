@@ -31,7 +31,7 @@ export const stateFiles = {
   },
   'identity.key': {
     about:
-      "the peer's private Ed25519 key, which is its identity. **Back it up.** medoid never overwrites it, and refuses it if other users can read it",
+      "the member's private Ed25519 key, which is its identity. **Back it up.** medoid never overwrites it, and refuses it if other users can read it",
     copiedBy: ['doctor'],
   },
   'medoid-key.txt': {
@@ -87,7 +87,7 @@ export const stateFiles = {
     copiedBy: result,
   },
   'medoid-statistics.json.*.sent': {
-    about: "this peer's messages in the agreement on the common statistics",
+    about: "this member's messages in the agreement on the common statistics",
   },
   'medoid-statistics-tensors.json': {
     about: 'the exchanged tensors that the script computes from the common statistics',
@@ -98,12 +98,12 @@ export const stateFiles = {
     copiedBy: result,
   },
   'journal.json': {
-    about: "this peer's observations, from which it writes its part of the signed record",
+    about: "this member's observations, from which it writes its part of the signed record",
     copiedBy: ['rounds'],
   },
   'medoid-scores.json': {
     about:
-      "the members' [grouped scores](docs/guides/monitoring.md#one-roc-curve-for-all-sites). It also keeps this peer from publishing twice. In a rehearsal, it has each test case's label and scores",
+      "the members' [grouped scores](docs/guides/monitoring.md#one-roc-curve-for-all-sites). It also keeps this member from publishing twice. In a rehearsal, it has each test case's label and scores",
     copiedBy: ['rounds'],
   },
   'best-*': {
@@ -118,7 +118,7 @@ export const stateFiles = {
   'earlier-*': { about: 'models and records that were here when a new swarm began', copiedBy: ['rehearse'] },
   'checkpoint.safetensors': {
     about:
-      "the model as one vector, and the server optimiser's state, from which the peer continues after a restart",
+      "the model as one vector, and the server optimiser's state, from which the member continues after a restart",
     copiedBy: ['doctor'],
     isLinked: true,
   },
@@ -128,7 +128,7 @@ export const stateFiles = {
     copiedBy: ['doctor', 'rounds'],
   },
   'changes.json': {
-    about: 'the changes of the roster, and those that this peer votes for',
+    about: 'the changes of the roster, and those that this member votes for',
     copiedBy: ['doctor', 'rounds'],
   },
   'names.json': {
@@ -139,7 +139,7 @@ export const stateFiles = {
     about: 'the vote on [how long to wait](docs/guides/outages.md)',
   },
   'medoid-attendance.json': {
-    about: 'how long this peer has waited for [absent members](docs/guides/swarms.md), and who they were',
+    about: 'how long this member has waited for [absent members](docs/guides/swarms.md), and who they were',
   },
   'medoid-pace.json': { about: 'the time of a round, for waiting after a restart' },
   'findings.json': { about: 'the [findings](docs/guides/monitoring.md) of the run' },
@@ -147,7 +147,7 @@ export const stateFiles = {
   'end.json': { about: 'the vote to [end the run early](docs/guides/swarms.md)' },
   'floor.json': {
     about:
-      'a round after which the peer has published nothing. It keeps a restarted peer from [signing a round twice](src/README.md)',
+      'a round after which the member has published nothing. It keeps a restarted member from [signing a round twice](src/README.md)',
   },
   'medoid-round.json': {
     about: 'the [saved round](src/daemon/recovery/README.md), with its small messages',
@@ -242,7 +242,7 @@ export const stateFiles = {
   'data-facts.json': {
     about: 'the [facts about the data](docs/guides/data.md) that all members share',
   },
-  'data-facts.json.*.sent': { about: "this peer's messages in the agreement on these facts" },
+  'data-facts.json.*.sent': { about: "this member's messages in the agreement on these facts" },
   'medoid.log*': { about: '[the log](docs/guides/monitoring.md)' },
   'runs.sqlite*': {
     about: 'the curves and the last status, for [the dashboard](docs/guides/monitoring.md)',
@@ -250,16 +250,16 @@ export const stateFiles = {
   'page.json': { about: "the dashboard's port and token" },
   '.in-use': {
     about:
-      'empty. A running peer keeps it locked, so that no second peer uses the directory. This also works between containers with a common volume, and on network disks that support locks (NFS with its lock service, SMB)',
+      'empty. A running daemon keeps it locked, so that no second one uses the directory. This also works between containers with a common volume, and on network disks that support locks (NFS with its lock service, SMB)',
   },
-  lock: { about: 'while the peer runs: its process id, its host and the path of its control socket' },
+  lock: { about: 'while the daemon runs: its process id, its host and the path of its control socket' },
   'control.sock': {
     about:
-      'while the peer runs: the socket for `medoid status`. If this path is too long, or the disk has no sockets, it is in a temporary directory',
+      'while the daemon runs: the socket for `medoid status`. If this path is too long, or the disk has no sockets, it is in a temporary directory',
   },
   '*.tmp': {
     about:
-      'a file that is being written, or the spare file of a checkpoint or of positions. The next start removes those of a killed peer',
+      'a file that is being written, or the spare file of a checkpoint or of positions. The next start removes those of a killed daemon',
   },
   '.replaced-*': { about: 'the previous best round, while medoid replaces it' },
   '.unfinished-*': { about: 'a folder that is being written' },

@@ -121,7 +121,7 @@ async function reply(
     if (roster === undefined)
       throw daemonError({
         code: 'DAEMON_BAD_CHANGE',
-        reason: 'this peer has no roster yet, and takes no vote of any kind until it has one',
+        reason: 'this member has no roster yet, and takes no vote of any kind until it has one',
       })
     if (request.ask === 'change') return await roster.request(request.change)
     if (request.ask === 'end') await roster.voteEnd(request.isWanted)
@@ -215,7 +215,7 @@ export function explainSilence(data: string, { pid, host }: LockHolder): CodedEr
   if (host !== hostname())
     return isInUse(data)
       ? daemonError({ code: 'DAEMON_NO_ANSWER', data, reason })
-      : new CodedError({ code: 'DAEMON_NOT_RUNNING', data }, `No peer answers in ${data}: ${reason}.`)
+      : new CodedError({ code: 'DAEMON_NOT_RUNNING', data }, `No daemon answers in ${data}: ${reason}.`)
   // Testing the lock takes it for a moment, which would refuse a peer that restarts just then.
   if (!(processExists(pid) && isInUse(data))) return undefined
   const sentence = `Process ${pid} holds ${data}, but cannot be reached. It is starting or stopping, or its socket is in a container.`

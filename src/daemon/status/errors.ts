@@ -99,10 +99,10 @@ export const findingSentences: Sentences<SiteFinding> = {
    * data set does not explain this. After five normal rounds, a larger norm is reported only from a factor of 200.
    */
   FINDING_UPDATES: ({ member, ratio, rounds }) =>
-    `${member === undefined ? 'This peer' : `The member ${member}`} has sent updates of about ${rounded(ratio)} times the median norm or ${ratio < 1 ? 'less' : 'more'}, in ${rounds} rounds in a row. ${findingAdvice.FINDING_UPDATES}`,
+    `${member === undefined ? 'This member' : `The member ${member}`} has sent updates of about ${rounded(ratio)} times the median norm or ${ratio < 1 ? 'less' : 'more'}, in ${rounds} rounds in a row. ${findingAdvice.FINDING_UPDATES}`,
   /** A member's updates are [far larger than its number of samples explains](docs/guides/monitoring.md). Under LEARN, they must also point against all others. */
   FINDING_OVERSIZED: ({ member, oversized, steps, isReversed }) =>
-    `${member === undefined ? 'This peer' : `The member ${member}`} has sent updates over ${oversizedFactor} times as large as ${isReversed ? "the others', and in the opposite direction" : 'its number of samples explains'}, in ${oversized} of the first ${steps} rounds. ${findingAdvice.FINDING_OVERSIZED}`,
+    `${member === undefined ? 'This member' : `The member ${member}`} has sent updates over ${oversizedFactor} times as large as ${isReversed ? "the others', and in the opposite direction" : 'its number of samples explains'}, in ${oversized} of the first ${steps} rounds. ${findingAdvice.FINDING_OVERSIZED}`,
   /**
    * The rule mostly ignores another member, which may be a victim of attackers.
    *

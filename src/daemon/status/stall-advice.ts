@@ -78,6 +78,7 @@ function foundNewSwarm({ swarm, step, privacy }: Stall, staying: Members): strin
     privacy === undefined
       ? ''
       : ' It is paid from the rest of the privacy budget, and medoid up names an --epsilon that fits.'
-  const stop = staying.length === 1 ? 'Stop this peer, and run' : 'Stop the peers, and run at one that trains'
+  const stop =
+    staying.length === 1 ? 'Stop this member, and run' : 'Stop the members, and run at one that trains'
   return `continue in a new swarm, because too few are left for a vote.${cost} ${stop}, with its state directory as DIR: ${command}`
 }

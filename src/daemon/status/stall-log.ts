@@ -66,5 +66,5 @@ function adviceOn(unreached: AddressBook): string {
       `${peer} at ${all.map((one) => one.replace(/\/p2p\/.*/, '')).join(', ') || 'no address'}`,
   )
   if (tried.length === 0) return ''
-  return ` If a member has moved, restart this peer with --join and that member's new address, and without --swarm. Tried: ${shorten(tried).join('; ')}`
+  return ` If a member has moved, restart this member with --join and that member's new address, and without --swarm. Tried: ${shorten(tried).join('; ')}`
 }

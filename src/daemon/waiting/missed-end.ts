@@ -42,9 +42,9 @@ export class MissedEnd {
 
     const end =
       roster().end === undefined
-        ? 'Members leave when they finish, so the run may have ended without this peer'
+        ? 'Members leave when they finish, so the run may have ended without this member'
         : 'The members have ended the run early, and may have left'
-    return `${end}. If medoid status says "finished" at another member, start that member again and leave this peer running: it then receives the final model.`
+    return `${end}. If medoid status says "finished" at another member, start that member again and leave this member running: it then receives the final model.`
   }
 
   /** Call this at intervals. Logs `advice` once each time that it begins to apply. */

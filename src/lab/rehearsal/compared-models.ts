@@ -19,7 +19,7 @@ export async function findReference(
   print: (line: string) => void,
 ): Promise<ByMember<Evaluation>> {
   if (members.length < 2 || options.signal.aborted) return new Map()
-  print(`One model now trains on the data of these ${members.length} peers together, as a reference.`)
+  print(`One model now trains on the data of these ${members.length} members together, as a reference.`)
   try {
     const results = await measureReference(members, { ...options, own: false })
     return new Map(members.map((member, i) => [member, results[i] as Evaluation]))

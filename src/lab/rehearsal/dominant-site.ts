@@ -25,6 +25,6 @@ export function dominantSiteAdvice(
   const site = sizes.indexOf(largest)
   if (share < dominantShare || !peers[site]?.honest) return []
   return [
-    `advice: peer ${site + 1} has ${Math.round(100 * share)} % of the samples. The rule limits each site's influence, so the model may learn more slowly than under FedAvg. If it was still improving, try two to four times as many rounds (training.steps).`,
+    `advice: member ${site + 1} has ${Math.round(100 * share)} % of the samples. The rule limits each site's influence, so the model may learn more slowly than under FedAvg. If it was still improving, try two to four times as many rounds (training.steps).`,
   ]
 }

@@ -14,7 +14,7 @@ const ruleMeanings: ReadonlyMap<string, string> = new Map([
   ],
   ['median', 'takes the middle value of each parameter'],
   ['average', 'takes the plain mean, so a single attacker can move it anywhere'],
-  ['history', 'discounts peers whose updates stand out in their sum over many rounds'],
+  ['history', 'discounts members whose updates stand out in their sum over many rounds'],
 ])
 
 /**
@@ -24,13 +24,13 @@ const ruleMeanings: ReadonlyMap<string, string> = new Map([
  * it.
  */
 const attackMeanings: ReadonlyMap<string, string> = new Map([
-  ['ipm', "sends the honest peers' mean update, reversed and scaled, to undo their training"],
-  ['equivocate', 'sends a scaled update to half of the peers, and its opposite to the others'],
+  ['ipm', "sends the honest members' mean update, reversed and scaled, to undo their training"],
+  ['equivocate', 'sends a scaled update to half of the members, and its opposite to the others'],
 ])
 
 export const learnGlossary: readonly string[] = [
-  '  LEARN: there is no server. In each round, the peers agree on a gradient, and then on the model.',
-  "  Data: each peer has a different mix of MNIST's handwritten digits (non-IID), and keeps its images.",
+  '  LEARN: there is no server. In each round, the members agree on a gradient, and then on the model.',
+  "  Data: each member has a different mix of MNIST's handwritten digits (non-IID), and keeps its images.",
 ]
 
 export function glossaryLines(rules: readonly string[], attacks: readonly string[]): string[] {
@@ -44,5 +44,5 @@ function explainAttack(attack: string): string {
 }
 
 function explainRule(rule: string): string {
-  return `Rule ${rule}: ${ruleMeanings.get(rule) ?? "combines the peers' vectors into one (docs/reference/RULES.md)"}`
+  return `Rule ${rule}: ${ruleMeanings.get(rule) ?? "combines the members' vectors into one (docs/reference/RULES.md)"}`
 }

@@ -1,4 +1,5 @@
 /** The processes of a rehearsal: starts them, shows their status and their warnings, and waits for their end. */
+import { resultReporter } from '../../results/dashboard/progress-line.ts'
 import { setTimeout } from 'node:timers/promises'
 import { SplitLog } from '../../attack/split-log.ts'
 import { swarmLine } from '../../results/dashboard/progress-line.ts'
@@ -54,6 +55,7 @@ export class LocalSwarm implements AsyncDisposable {
   /** The last status of each member, by its number. */
   readonly #latest = new Map<number, DaemonStatus>()
   /** The last round of each member whose training is plotted. */
+  readonly #resultLine = resultReporter()
   readonly #plottedRounds = new Map<RehearsalMember, number>()
   readonly #trainingTimer = setInterval(() => this.#plotTrainings(), recordMs).unref()
   /** Aborts with the first failure of a member. */
@@ -200,8 +202,11 @@ export class LocalSwarm implements AsyncDisposable {
     const names = Object.fromEntries(members.map(({ peer, name }) => [peer, name]))
     const named = statuses.map((status) => status && { ...status, names })
     const shown = members.map((member) => ({ ...member, hasStarted: this.#latest.has(member.number) }))
-    if (screen.isLive) screen.show(statusTable(shown, named))
-    else if (this.#isSummaryDue(named, performance.now())) screen.print(statusSummary(named))
+    if (screen.isLive) return screen.show(statusTable(shown, named))
+    if (this.#isSummaryDue(named, performance.now())) screen.print(statusSummary(named))
+    const [first] = statuses
+    const result = first && this.#resultLine(first.evaluation, first.swarm.steps)
+    if (result !== undefined) screen.print(`${result} at ${members[0]?.name}`)
   }
 
   #record({ number, name }: RehearsalMember, status: DaemonStatus): void {

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { recordPath } from '../../daemon/history/page.ts'
-import { ownCurve } from '../../results/dashboard/swarm-source.ts'
+import { ownCurve } from '../../results/dashboard/member-view.ts'
 import type { PlottedPoint } from '../../results/status/run-content.ts'
 import { RunRecord } from '../../results/status/run-record.ts'
 import type { RehearsalMember } from './members.ts'

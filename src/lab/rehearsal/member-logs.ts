@@ -93,7 +93,7 @@ export class MemberLogs {
     )
     const notices = [...this.#notices].map(([text, numbers]) => {
       const who = numbers.sort((a, b) => a - b).join(', ')
-      return `${numbers.length === 1 ? 'peer' : 'peers'} ${who}: ${text}`
+      return `${numbers.length === 1 ? 'member' : 'members'} ${who}: ${text}`
     })
     this.#notices.clear()
     return [...output, ...notices]

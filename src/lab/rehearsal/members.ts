@@ -91,7 +91,7 @@ export async function createMembers(
         return {
           peer,
           number,
-          name: `peer ${number}`,
+          name: `member ${number}`,
           role: roles[i] ?? '',
           data,
           dataset,
@@ -151,7 +151,7 @@ function sizesByNumber(
 
 /** Returns a line that lets the user check which site gets which size; none without `membership.sizes`. */
 export function listedSizeLines({ membership: { sizes = {} } }: SwarmSettings): string[] {
-  const dealt = Object.values(sizes).map((size, i) => `peer ${i + 1} has ${size}`)
+  const dealt = Object.values(sizes).map((size, i) => `member ${i + 1} has ${size}`)
   if (dealt.length === 0) return []
   return [`note: membership.sizes must have the order of --dataset: ${dealt.join(', ')}.`]
 }
@@ -176,6 +176,7 @@ export function attacksOfMembers({ attack, byzantine }: AttackFlags, n: number):
     commandError({ code: 'COMMAND_BAD_OPTION', option, value: `${value}`, allowed })
   if (count > 0 && attacks.length === 0) throw wrong('--byzantine', count, '0 without --attack')
   if (count < n) return forEachAttacker(attacks, count)
-  if (byzantine !== undefined) throw wrong('--byzantine', count, `below the number of peers that train, ${n}`)
-  throw wrong('--attack', attacks.join(), `a list of fewer attacks than the ${n} peers that train`)
+  if (byzantine !== undefined)
+    throw wrong('--byzantine', count, `below the number of members that train, ${n}`)
+  throw wrong('--attack', attacks.join(), `a list of fewer attacks than the ${n} members that train`)
 }

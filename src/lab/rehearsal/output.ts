@@ -17,10 +17,10 @@ import { clearHonest, hasAttacked, reportAttacks } from './staged-attack.ts'
 
 /** @param training what is trained, such as `mlp for 28 steps` */
 export function introduction(members: number, attacks: readonly string[], training: string): string {
-  if (members === 1) return `One peer trains ${training}.`
-  if (attacks.length === 0) return `${members} peers train ${training}.`
+  if (members === 1) return `One member trains ${training}.`
+  if (attacks.length === 0) return `${members} members train ${training}.`
   const attackers = `${attacks.length} of which ${attacks.length === 1 ? 'attacks' : 'attack'}`
-  return `${members} peers, ${attackers} (${listAttacks(attacks, members)}), train ${training}.`
+  return `${members} members, ${attackers} (${listAttacks(attacks, members)}), train ${training}.`
 }
 
 /** Among many members, an attack that several run is named once. */
@@ -46,20 +46,20 @@ export function resultLines(report: RehearsalReport, samples = 'their test sampl
       // The member's own warning says more than the others' line about it.
       const subject = report.peers[other]
       const isOwn = (own: MemberReport['warnings'][number]) =>
-        about === undefined ? own.code === code && own.message.includes('This peer') : own.about === about
+        about === undefined ? own.code === code && own.message.includes('This member') : own.about === about
       if (subject?.warnings.some(isOwn)) continue
       const worded = subject?.attack ? asStaged(message) : message
-      const text = worded.replace(`The member ${subject?.peer}`, `Peer ${other + 1}`)
+      const text = worded.replace(`The member ${subject?.peer}`, `Member ${other + 1}`)
       // A member's own warnings may share a code, as those of its script do.
       const key = other < 0 ? `${i} ${message}` : `${code} ${other}`
-      const line = `${other < 0 ? `peer ${i + 1}: ` : ''}warning: ${printable(text, 1024)}`
+      const line = `${other < 0 ? `member ${i + 1}: ` : ''}warning: ${printable(text, 1024)}`
       if (!warnings.has(key)) warnings.set(key, line)
     }
   const unchecked = uncheckedLabelLines(
-    report.peers.map(({ labelCheck }, i) => ({ name: `peer ${i + 1}`, labelCheck })),
+    report.peers.map(({ labelCheck }, i) => ({ name: `member ${i + 1}`, labelCheck })),
   )
   const isPrivate = report.peers.some(({ epsilon }) => epsilon !== null)
-  const outcomes = outcomeLines(new Map(report.peers.map((peer, i) => [`peer ${i + 1}`, peer])), isPrivate)
+  const outcomes = outcomeLines(new Map(report.peers.map((peer, i) => [`member ${i + 1}`, peer])), isPrivate)
   return [
     ...['', ...resultTable(report), ''],
     ...asParagraph(scoreLines(pooledScores, { isBrief: true, data: comparisons ? undefined : out })),
@@ -115,11 +115,11 @@ export function resultTable(report: RehearsalReport): string[] {
   const digits = (value: number | null | undefined) => (typeof value === 'number' ? fourDigits(value) : '')
   return fitColumns([
     [
-      ...['peer', 'role', 'data', 'test samples', 'accuracy', 'loss'],
+      ...['member', 'role', 'data', 'test samples', 'accuracy', 'loss'],
       ...[...metrics.map((name) => printable(name, 32)), 'backdoor success', 'epsilon', 'sent', 'per round'],
     ],
     ...peers.map((member, i) => [
-      `peer ${i + 1}`,
+      `member ${i + 1}`,
       `${member.attack ?? 'honest'}${hasServers ? ` ${member.role}` : ''}`,
       printable(member.dataset ?? ''),
       member.samples === 0 ? '' : `${member.samples}`,
@@ -142,8 +142,8 @@ function conclusion({ peers, seconds, spread }: RehearsalReport, samples: string
   const isStaged = peers.some(({ honest }) => !honest)
   const who =
     attacks.length === 0
-      ? `${isStaged ? 'The attack never acted, so all' : 'All'} ${peers.length} peers were honest`
-      : `${attacks.length} of ${peers.length} peers attacked (${listAttacks(attacks, peers.length)})`
+      ? `${isStaged ? 'The attack never acted, so all' : 'All'} ${peers.length} members were honest`
+      : `${attacks.length} of ${peers.length} members attacked (${listAttacks(attacks, peers.length)})`
   const steps = Math.max(...peers.map(({ honest, steps }) => (honest ? steps : 0)))
   const took = `${steps} rounds in ${seconds.toFixed(0)} s`
   const got = describeQuality(
@@ -153,7 +153,7 @@ function conclusion({ peers, seconds, spread }: RehearsalReport, samples: string
   if (spread === null) return [`${who}; learning diverged after ${took}.`, `When last measured, the ${got}.`]
   const result = `Result: the ${got} after ${took}.`
   if (peers.length === 1) return [result]
-  const whose = attacks.length === 0 ? 'their' : "the honest peers'"
+  const whose = attacks.length === 0 ? 'their' : "the honest members'"
   const comparison = peers.some(({ honest, keepsWeights }) => honest && keepsWeights)
     ? `${whose} exchanged weights ${describeSpread(spread)}; the weights that stay at each site were not compared`
     : `${whose} models ${describeSpread(spread)}`
@@ -193,7 +193,7 @@ function describeQuality(peers: readonly MemberReport[], samples: string): strin
 
 /** Follows "the". `count` of `all` honest peers have the figure. */
 function honestPeers(count: number, all = count): string {
-  const peers = count === 1 ? 'honest peer' : `${count} honest peers`
+  const peers = count === 1 ? 'honest member' : `${count} honest members`
   return count < all ? `${peers} with this figure (of ${all})` : peers
 }
 

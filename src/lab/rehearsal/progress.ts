@@ -33,7 +33,7 @@ export function statusTable(members: readonly ShownMember[], statuses: Statuses)
       return [name, role, `${shownStep(status)}/${swarm.steps}`, result, describeActivity(status)]
     })
   return [
-    ...alignColumns([['peer', 'role', 'round', 'last result', 'doing'], ...rows]),
+    ...alignColumns([['member', 'role', 'round', 'last result', 'doing'], ...rows]),
     ...(all.length > maxListedMembers
       ? [`and ${all.length - maxListedMembers} more; ${statusSummary(statuses)}`]
       : []),
@@ -43,7 +43,7 @@ export function statusTable(members: readonly ShownMember[], statuses: Statuses)
 /** Returns the status of all members as one line. Used where the live table cannot be redrawn, as in a log file. */
 export function statusSummary(statuses: Statuses): string {
   const present = statuses.filter((status) => status !== undefined)
-  const up = `${present.length} of ${statuses.length} peers up`
+  const up = `${present.length} of ${statuses.length} members up`
   const [first] = present
   if (first === undefined) return up
   const rounds = present.map(shownStep)

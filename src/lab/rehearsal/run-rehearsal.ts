@@ -263,7 +263,7 @@ async function runMembers(
   const directory = join(stateRoot, rehearsal.kind)
   const warn = (message: string) => screen.print(message)
   await using page = await watchRun(swarm.source, { directory, page: rehearsal.page, warn })
-  if (page.url !== undefined) screen.print(`page: ${page.url} (after the run: ${medoidCommand('open')})`)
+  if (page.url !== undefined) screen.print(`dashboard: ${page.url} (after the run: ${medoidCommand('open')})`)
   const endings = await swarm.run(swarmFile, signal).catch((error: unknown) => {
     swarm.source.addNotes({ earlyEnd: signal.aborted ? 'cancelled' : 'failed' })
     throw error

@@ -22,7 +22,7 @@ const maxEvidenceLength = 256
 export const isDetection = (code: string): boolean => findingsOfAttacks.includes(code) || isViolation(code)
 
 /** Replaces DAEMON_MODELS_SPLIT, whose advice is for a real swarm. */
-export const stagedSplit = "the peers' models differ for now, probably because of the staged attack"
+export const stagedSplit = "the members' models differ for now, probably because of the staged attack"
 
 /** False for an honest member, and for an attacker whose attack never acted. */
 export function hasAttacked({ honest, attackCounts, warnings }: MemberReport): boolean {
@@ -61,10 +61,10 @@ export function reportAttacks(peers: readonly MemberReport[]): { lines: string[]
     for (const { code, message } of honest.flatMap(warningsOf)) evidence.set(code, observation(message, peer))
     if (evidence.has('FINDING_ATTACKER')) evidence.delete('MESH_EQUIVOCATION')
 
-    lines.push(`Peer ${i + 1} ${attackCounts ? describeCounts(attackCounts) : 'attacked'}.`)
+    lines.push(`Member ${i + 1} ${attackCounts ? describeCounts(attackCounts) : 'attacked'}.`)
     for (const text of evidence.values()) lines.push(`  Caught: it ${text}.`)
     if (evidence.size === 0 && hasAttacked(attacker))
-      lines.push('  Not caught: no honest peer reports it at the end of the run.')
+      lines.push('  Not caught: no honest member reports it at the end of the run.')
   }
   return { lines, explained }
 }
@@ -73,7 +73,7 @@ export function reportAttacks(peers: readonly MemberReport[]): { lines: string[]
 export function clearHonest(peers: readonly MemberReport[]): string[] {
   if (peers.every(({ honest }) => honest)) return []
   const named = new Set(peers.flatMap(({ warnings }) => warnings.map(({ about }) => about)))
-  const names = peers.flatMap(({ peer, honest }, i) => (honest && named.has(peer) ? `peer ${i + 1}` : []))
+  const names = peers.flatMap(({ peer, honest }, i) => (honest && named.has(peer) ? `member ${i + 1}` : []))
   if (names.length === 0) return []
   return [
     `The findings about ${names.join(', ')} concern honest members, and the staged attack may have caused them. Rehearse without --attack to check.`,

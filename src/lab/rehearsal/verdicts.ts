@@ -48,12 +48,12 @@ export async function findVerdicts(
   const { find, notice, failure } = onlyFineTunes
     ? {
         find: fineTuneOnly,
-        notice: `Each honest peer now fine-tunes the global model${how}.`,
+        notice: `Each honest member now fine-tunes the global model${how}.`,
         failure: 'it has no personalised model, because fine-tuning ended early',
       }
     : {
         find: findOutcome,
-        notice: `Each honest peer now trains alone${how}, for comparison (--no-baseline skips this).`,
+        notice: `Each honest member now trains alone${how}, for comparison (--no-baseline skips this).`,
         failure: 'it has no verdict, because training alone ended early',
       }
   if (waiting.length > 0) print(notice)

@@ -280,7 +280,7 @@ export const armSchema = z.strictObject({
   synchrony: setting('How long members wait for each other.', synchrony),
   network: setting('The simulated network. Each pair of members has one link in each direction.', network),
   workMs: setting(
-    'Virtual time per computation, in milliseconds. A step of LEARN has four: computing the gradient, applying it, reading the model, and loading the agreed model.',
+    'Virtual time per computation, in milliseconds. A round of LEARN has four: computing the gradient, applying it, reading the model, and loading the agreed model.',
     numberSetting(0, day).default(0),
   ),
   slow: setting(

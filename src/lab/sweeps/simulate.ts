@@ -258,7 +258,7 @@ async function runMissing(
     page && shard === undefined
       ? await watchRun(source, { directory: join(stateRoot, 'simulate'), page, warn })
       : undefined
-  if (watched?.url !== undefined) screen.print(`page: ${watched.url}`)
+  if (watched?.url !== undefined) screen.print(`dashboard: ${watched.url}`)
 
   await using scripts = await openScriptSweep(waiting, flags, warn, signal)
   const progress = new SweepProgress(screen, runs, waiting)

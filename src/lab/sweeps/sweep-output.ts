@@ -76,7 +76,7 @@ export class SweepProgress {
 
   #show(): void {
     const current = [...this.#current].map(
-      ([run, { step }]) => `  ${nameOf(run)}: step ${step}/${run.settings.training.steps}`,
+      ([run, { step }]) => `  ${nameOf(run)}: round ${step}/${run.settings.training.steps}`,
     )
     this.#screen.show([this.#line(), ...current])
   }

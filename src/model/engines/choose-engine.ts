@@ -211,7 +211,7 @@ export async function requireEngine(
   if (cards.length === 0) return undefined
   const [, cuda] = (await compareEngines(smallTask(), { ...options, cards })).engines
   if (cuda === undefined || Number(cuda.difference) <= largestDifference) return undefined
-  return `${cuda.engine} cannot use ${cuda.card}: ${cuda.reason}. This peer trains on the CPU, unless another backend can use the GPU`
+  return `${cuda.engine} cannot use ${cuda.card}: ${cuda.reason}. This member trains on the CPU, unless another backend can use the GPU`
 }
 
 function smallTask(): GradientTask {

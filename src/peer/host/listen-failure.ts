@@ -56,6 +56,6 @@ export function missingIpv6Warning(node: Libp2p, listen: readonly string[]): Cod
     code: 'PEER_CANNOT_LISTEN',
     addresses: wanted.join(', '),
     reason: 'the port is in use, or this machine lacks that address',
-    remedy: 'This peer listens only on IPv4',
+    remedy: 'This member listens only on IPv4',
   })
 }

@@ -28,7 +28,7 @@ export async function mapPorts(host: Host): Promise<() => Promise<void>> {
       (address) => `${address}`.startsWith('/ip4/') && reachOf([`${address}`])[0]?.range !== 'this machine',
     )
   const error = (reason: string) => peerError({ code: 'PEER_NO_PORT_MAPPING', reason: printable(reason) })
-  if (own.length === 0) throw error('this peer listens on no IPv4 address of a network')
+  if (own.length === 0) throw error('this member listens on no IPv4 address of a network')
   const results = await Promise.allSettled(own.map((address) => keepMapped(host, address)))
   const releases = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []))
   const reasons = results.flatMap((result) => (result.status === 'rejected' ? [reasonOf(result.reason)] : []))

@@ -94,7 +94,7 @@ export async function verifyRoster(
   if (peers.some((peer, i) => i > 0 && peer <= (peers[i - 1] as PeerId)))
     throw error('its members are not sorted, or one is listed twice')
   if (!peers.includes(document.founder)) throw error('it does not contain the founder')
-  if (self !== undefined && !peers.includes(self)) throw error('it does not contain this peer')
+  if (self !== undefined && !peers.includes(self)) throw error('it does not contain this member')
   const unlisted = peers.find((peer) => peer !== document.founder && roles.listed?.has(peer) === false)
   if (unlisted !== undefined)
     throw error(`it contains ${unlisted}, which is not in membership.peers. Warn the other sites`)

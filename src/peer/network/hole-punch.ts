@@ -100,7 +100,7 @@ async function publicAddress(node: Node, circuit: Connection, signal: AbortSigna
     node.services.identify.identify(toRelay, { signal }).finally(() => observations.delete(toRelay))
   observations.set(toRelay, observation)
   const { observedAddr } = await observation
-  if (observedAddr === undefined) throw new Error('the relay does not tell the address of this peer')
+  if (observedAddr === undefined) throw new Error('the relay does not tell the address of this member')
   const server = createServer().listen(0, '127.0.0.1')
   await once(server, 'listening')
   const { port } = server.address() as AddressInfo

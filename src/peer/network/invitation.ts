@@ -35,7 +35,7 @@ export function parseInvitation(text: string, warn: (warning: CodedError) => voi
   const leaveOut = (address: string, reason: string) =>
     warn(peerError({ code: 'PEER_BAD_ADDRESS', address, reason, isLeftOut: true }))
   for (const warning of warnings) warn(warning)
-  for (const id of otherIds) leaveOut(`medoid:${id}`, `this peer joins only one swarm, ${swarmId}`)
+  for (const id of otherIds) leaveOut(`medoid:${id}`, `this member joins only one swarm, ${swarmId}`)
   for (const address of addresses.slice(maxInvitedAddresses))
     leaveOut(address, `only ${maxInvitedAddresses} addresses are tried`)
   return {

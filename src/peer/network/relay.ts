@@ -153,7 +153,7 @@ export class Relay {
     const relay: PeerId = connection.remotePeer.toString()
     // Of two members that dial each other at once, the one with the smaller id prevails.
     if (this.#dialling.get(peer) === relay && node.peerId.toString() < peer)
-      throw new Error('this peer is dialling the member')
+      throw new Error('this member is dialling the member')
     confirmCircuit(stream, stopProtocol)
     const handshake = componentsOf(node).upgrader.upgradeInbound(this.#endOf(stream, relay, peer), { signal })
     const ended = handshake.catch(() => {})

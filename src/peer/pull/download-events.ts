@@ -4,14 +4,14 @@ import type { PeerId } from '../../messaging/mesh.ts'
 import { formatTag } from '../../messaging/tag.ts'
 
 const downloadEvents = {
-  'awaits-room': 'waits, because this peer holds enough payloads of that member in advance',
-  'awaits-round': 'waits, because this peer does not need that round yet',
-  'awaits-own': "waits for this peer's own payload, which may be equal",
-  'own-is-late': "stops waiting, because this peer's own payload is late",
+  'awaits-room': 'waits, because this member holds enough payloads of that member in advance',
+  'awaits-round': 'waits, because this member does not need that round yet',
+  'awaits-own': "waits for this member's own payload, which may be equal",
+  'own-is-late': "stops waiting, because this member's own payload is late",
   'awaits-digests': "waits for the other members' digests, which may outvote it",
   'awaits-equal': 'waits for the download of an equal payload',
   'left-out': 'waits, because its sender is left out, and the other payloads may be a quorum',
-  known: 'is not needed, because this peer has an equal payload',
+  known: 'is not needed, because this member has an equal payload',
   outvoted: 'is not needed, because enough members have announced one other payload',
   asks: 'asks a member',
   stalled: 'has stalled at a member',

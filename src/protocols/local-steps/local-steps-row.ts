@@ -36,7 +36,7 @@ import { quantisedLength } from './updates/update-passes.ts'
 import { sendsExactParameters, updateBytes, updateDecoder, updateFormatOf } from './updates/updates.ts'
 
 export const localStepsRow = protocolRow(
-  'Robust local steps: peers train alone for several steps, and then exchange quantised updates. `training.steps` counts these rounds.',
+  'Robust local steps: members train alone for several steps, and then exchange quantised updates. `training.steps` counts these rounds.',
   {
     local: whole(1, 1000, 10),
     bits: oneOf('4', '1', '8'),

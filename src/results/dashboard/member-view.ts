@@ -51,6 +51,12 @@ export const namesIn =
   (peer: string): string =>
     names?.[peer] ?? shortPeer(peer)
 
+/** The label of a member's own curve, as it is stored and exported. */
+export const ownCurve = 'this peer'
+
+/** Returns the label of a curve as the dashboard shows it. */
+export const shownLabel = (curve: string): string => (curve === ownCurve ? 'this member' : curve)
+
 /** Returns the names of members by the labels of their curves. A label stays the same when its member gets a name. */
 export function curveNames(state: RunState | undefined): Map<string, string> {
   const peers = state?.kind === 'swarm' ? state.peers : []

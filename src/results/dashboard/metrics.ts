@@ -31,7 +31,7 @@ const metrics: readonly Metric[] = [
   },
   {
     name: 'medoid_members_connected',
-    help: 'Members that are connected, this peer included.',
+    help: 'Members that are connected, this one included.',
     values: ({ members }) => [[members.filter(({ connected }) => connected).length]],
   },
   {

@@ -5,6 +5,5 @@ export const inPlainWords = (text: string): string =>
     .replace('under a tag', 'of a kind')
     .replace('its tag', 'the protocol')
     .replace(/, in its message .*/, '')
-    .replaceAll('step', 'round')
     .replaceAll('a vector', 'an update')
     .replaceAll('vector', 'update')

@@ -10,13 +10,13 @@ import { listNames, namesIn } from './member-view.ts'
 export function progressLine(status: DaemonStatus): string {
   const { phase, swarm, members, model, evaluation, faults, stalled } = status
   const count = faults.reduce((sum, { count }) => sum + count, 0)
-  const step = phase === 'learning' ? `step ${shownStep(status)}/${swarm.steps}` : phase
+  const step = phase === 'learning' ? `round ${shownStep(status)}/${swarm.steps}` : phase
   const activity = describeActivity(status)
   const advice = status.stallAdvice !== undefined && 'medoid status says how to go on'
   const connected = members.length > 0 && `${countConnected(status)}/${members.length} connected`
   const spread = model && `spread ${(model.after ?? model.before).toPrecision(3)}`
   const result =
-    evaluation && `${evaluationText(evaluation, 1)} at step ${shownStep({ step: evaluation.step, swarm })}`
+    evaluation && `${evaluationText(evaluation, 1)} at round ${shownStep({ step: evaluation.step, swarm })}`
   const unproven =
     status.unprovenRounds > 0 &&
     `${status.unprovenRounds} ${status.unprovenRounds === 1 ? 'exchange' : 'exchanges'} lacked a late member's vector`
@@ -70,6 +70,24 @@ export function progressFilter(): (status: DaemonStatus, nowMs: number) => boole
   }
 }
 
+/** Returns a function that gives a line for the first result in each tenth of a run. The closing lines have the last. */
+export function resultReporter(): (
+  evaluation: DaemonStatus['evaluation'],
+  steps: number,
+) => string | undefined {
+  let lastTenth = 0
+  return (evaluation, steps) => {
+    if (evaluation === undefined || evaluation.step >= steps) return undefined
+    const tenth = Math.floor((10 * evaluation.step) / steps)
+    const result = evaluationText(evaluation)
+    if (tenth <= lastTenth || result === notMeasured) return undefined
+    lastTenth = tenth
+    return `round   ${evaluation.step} of ${steps}: ${result}`
+  }
+}
+
+const notMeasured = 'not measured'
+
 /**
  * Formats the most informative metric for this kind of model, such as `accuracy 0.9312`.
  *
@@ -78,7 +96,7 @@ export function progressFilter(): (status: DaemonStatus, nowMs: number) => boole
 export function evaluationText(result: TestResult, most?: number): string {
   const { accuracy, loss, samples, metrics = {}, fromScript } = result
   if (fromScript !== undefined) return scriptMetricsText(result, most)
-  if (samples === 0) return 'not measured'
+  if (samples === 0) return notMeasured
   const { perplexity, meanAbsoluteError } = metrics
   if (perplexity !== undefined) return `perplexity ${perplexity.toPrecision(4)}`
   if (meanAbsoluteError !== undefined) return `mean absolute error ${meanAbsoluteError.toPrecision(4)}`
@@ -98,7 +116,7 @@ function scriptMetricsText(result: TestResult, most?: number): string {
       ? []
       : `${printable(name)} ${name === 'accuracy' ? value.toFixed(4) : value.toPrecision(4)}`,
   )
-  if (texts.length === 0) return 'not measured'
+  if (texts.length === 0) return notMeasured
   return `${texts.slice(0, most).join(', ')}${fromScript === 'training' ? ' in training' : ''}`
 }
 

@@ -195,7 +195,7 @@ export function resultsTable(
     summaries.push(summary)
     rows.push(...summaryRows(summary))
   }
-  const header = ['member', 'step', 'samples', ...metrics.map((metric) => printable(metric))]
+  const header = ['member', 'round', 'samples', ...metrics.map((metric) => printable(metric))]
   const planned = swarm?.steps ?? step
   const isRepeated = planned > 0 && step > planned && rows.some((row) => row.step === step)
   return {
@@ -204,7 +204,7 @@ export function resultsTable(
       ...(isBrief
         ? [`Of the other sites, those with the lowest and highest ${printable(lead)} are listed.`]
         : []),
-      ...(isRepeated ? [`Step ${step} is a repetition of the last round, ${planned}.`] : []),
+      ...(isRepeated ? [`Round ${step} is a repetition of the last round, ${planned}.`] : []),
       ...explain(summaries, step, isBrief),
       'Nobody can check the figures that others publish.',
     ],

@@ -5,13 +5,10 @@ import type { PooledStatus } from '../scores/comparisons.ts'
 import type { PlottedPoint, ReportedFigures, RunNotes, WatchedPeer } from '../status/run-content.ts'
 import type { DaemonStatus } from '../status/status.ts'
 import { finiteFigures, pointOf, type StepEvaluation } from './figures.ts'
-import { shortPeer } from './member-view.ts'
+import { ownCurve, shortPeer } from './member-view.ts'
 import type { SiteOutcome } from './outcome-view.ts'
 import { pausedFor } from './pause.ts'
 import type { RunSample, RunSource } from './run-watcher.ts'
-
-/** The curve of a peer's own results in its record. */
-export const ownCurve = 'this peer'
 
 /** How many of a member's measurements wait for the next `sample`, which comes within five seconds. It bounds a flood. */
 const maxWaitingMeasurements = 200
@@ -122,7 +119,7 @@ export class SwarmSource implements RunSource {
         for (const one of this.#takeDue(peer, step)) this.addMeasurement(shortPeer(peer), one)
       }
     }
-    const settings = `${this.#describe(swarm)}, ${describeModel(swarm.model)}, ${swarm.steps} steps`
+    const settings = `${this.#describe(swarm)}, ${describeModel(swarm.model)}, ${swarm.steps} rounds`
     return {
       run: { swarm: swarm.id, name: swarm.name, settings },
       state: { kind: 'swarm', peers, ...this.#notes },

@@ -10,7 +10,14 @@ import { meanFigures, withComputedFigures } from './figures.ts'
 import { headline, outdatedHeadline } from './headline.ts'
 import { uncheckedLabelLines } from './label-check-text.ts'
 import { listMembers, maxListedMembers } from './large-swarm.ts'
-import { listNames, type MemberView, shortPeer, viewFormerMembers, viewMember } from './member-view.ts'
+import {
+  listNames,
+  type MemberView,
+  shortPeer,
+  shownLabel,
+  viewFormerMembers,
+  viewMember,
+} from './member-view.ts'
 import type { SiteOutcome } from './outcome-view.ts'
 import { privacyText } from './privacy-text.ts'
 
@@ -71,7 +78,7 @@ export function viewSwarm(peers: readonly WatchedPeer[], isLive = true): SwarmVi
   const honest = running.filter(({ attack }) => attack === undefined)
   const observer = honest[0] ?? peers.find(({ status }) => status !== undefined)?.status
   if (observer === undefined) return undefined
-  const names = new Map(peers.map(({ name, status }) => [status?.peer, name]))
+  const names = new Map(peers.map(({ name, status }) => [status?.peer, shownLabel(name)]))
   const nameOf = (peer: string) => observer.names?.[peer] ?? names.get(peer) ?? shortPeer(peer)
   const order = [...names.keys()]
   const rank = ({ peer }: MemberView) => (names.has(peer) ? order.indexOf(peer) : order.length)
@@ -119,7 +126,7 @@ export function viewSwarm(peers: readonly WatchedPeer[], isLive = true): SwarmVi
             text.replace(`: The member ${nameOf(peer)} (${peer})`, '').replace(`: The member ${peer}`, ''),
           )
           .map((text) => (isStaged(peer) ? asStaged(text) : text))
-          .map((text) => nameOf(peer) + text.replace(/(?<= in \d+ of \d+) steps/, ' rounds'))
+          .map((text) => nameOf(peer) + text)
       )
     }),
     outcomes: peers.map(({ name, status, verdict, choice, models }) => ({
@@ -137,7 +144,7 @@ export function viewSwarm(peers: readonly WatchedPeer[], isLive = true): SwarmVi
 function problemLines({ failure, warnings = [] }: DaemonStatus): string[] {
   const codes = new Set(warnings.map(({ code }) => code).filter((code) => code.startsWith('MODEL_TRAINER_')))
   return [
-    ...(failure ? [`This peer has failed with ${failure.code}.`] : []),
+    ...(failure ? [`This member has failed with ${failure.code}.`] : []),
     ...(codes.size > 0 ? [`The log warns about the script: ${[...codes].join(', ')}.`] : []),
   ]
 }

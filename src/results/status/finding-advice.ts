@@ -11,7 +11,8 @@ export const findingAdvice = {
     "Unusual data cannot cause this, but an attack or a faulty program can. The rule keeps such models out, but may still use that member's updates. Ask its operator, and if you distrust the member, vote to replace it.",
   FINDING_REPORTED:
     'Ask its operator, whose medoid status has the evidence. The member may be honest: an attack by others can cause this too.',
-  FINDING_ATTACKER: 'This command removes it, and needs no other vote unless this peer has restarted since:',
+  FINDING_ATTACKER:
+    'This command removes it, and needs no other vote unless this member has restarted since:',
 } as const
 
 /** What a site can do if the swarm's model serves it badly, although its data are right. */

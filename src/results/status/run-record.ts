@@ -218,7 +218,7 @@ export class RunRecord implements Disposable {
   carryOver(earlier: string, next: string, steps: number): void {
     const old = this.#database.prepare('SELECT * FROM runs WHERE swarm = ? ORDER BY id DESC').get(earlier)
     if (old === undefined) return
-    const settings = String(old.settings).replace(/\d+ steps$/, `${steps} steps`)
+    const settings = String(old.settings).replace(/\d+ (?:steps|rounds)$/, `${steps} rounds`)
     const run = this.begin({ swarm: next, name: String(old.name), settings })
     const copyRows = (table: string, columns: string) =>
       this.#database

@@ -47,7 +47,7 @@ export const swarmSentences: Sentences<SwarmProblem> = {
     reason.startsWith('EISDIR')
       ? `Cannot read the swarm file ${path}: it is a directory. Give the path of a YAML file, such as the swarm.yaml that medoid init writes.`
       : `Cannot read the swarm file ${path}: ${reason}. To create one, run: ${medoidCommand('init', path)}`,
-  /** The swarm file, or another peer's copy, is not a YAML mapping. */
+  /** The swarm file, or another member's copy, is not a YAML mapping. */
   SWARM_NOT_YAML: ({ reason }) =>
     `The swarm file is not a valid YAML mapping: ${printable(reason)}. Correct it there.`,
   /** A setting is unknown. At a joiner, the founder's medoid is probably newer. */
@@ -61,7 +61,7 @@ export const swarmSentences: Sentences<SwarmProblem> = {
   SWARM_UNFIT_RATE: ({ sentence }) => sentence,
   /** `membership.peers` is too short to fill the swarm. */
   SWARM_LIST_TOO_SHORT: ({ members, listed }) =>
-    `The list membership.peers has ${listed} peers, and the swarm has ${members} members with its founder. List at least ${members - 1} others, or set membership.policy to open.`,
+    `The list membership.peers has ${listed} ids, and the swarm has ${members} members with its founder. List at least ${members - 1} others, or set membership.policy to open.`,
   /** Warning: A setting, a parameter or an attack has no effect in this swarm. */
   SWARM_NO_EFFECT: ({ paths, reason, remedy, isVaried }) =>
     `${isVaried ? 'Varying ' : ''}${paths.join(', ')} ${paths.length > 1 ? 'have' : 'has'} no effect, because ${reason}. ${remedy}.`,
@@ -73,10 +73,10 @@ export const swarmSentences: Sentences<SwarmProblem> = {
    */
   SWARM_BAD_ROLES: ({ reason }) =>
     `The setting membership.roles cannot be fulfilled: ${reason}. Reserve fewer roles, or none: members then get them in the order in which they join.`,
-  /** This peer's `--rule` is missing, or is not the swarm's. */
+  /** This member's `--rule` is missing, or is not the swarm's. */
   DAEMON_WRONG_RULE: ({ setting, given }) =>
     setting.startsWith('own:')
-      ? `This swarm aggregates by its own rule ${printable(setting)}, and this peer has ${given === undefined ? 'no copy of it' : `the rule ${printable(given)}`}. Find the file with which the swarm was created, and pass it with --rule FILE.`
+      ? `This swarm aggregates by its own rule ${printable(setting)}, and this member has ${given === undefined ? 'no copy of it' : `the rule ${printable(given)}`}. Find the file with which the swarm was created, and pass it with --rule FILE.`
       : `This swarm aggregates by the built-in rule ${printable(setting)}. Leave out --rule, or create a new swarm file with medoid init --rule FILE.`,
   /**
    * Warning: The server optimiser has momentum, but `training.softMask` is missing.

@@ -14,9 +14,7 @@ export function describeGradientSize(swarm: ResolvedSwarm, isSizeKnown = true): 
   const { gradientBits = 32 } = swarm.settings.agreement
   if (gradientBits === 32 || !hasGradientBits(swarm)) return []
 
-  const ignored = (reason: string) => [
-    `gradients stay float32 despite agreement.gradientBits, because ${reason}`,
-  ]
+  const ignored = (reason: string) => [`gradients stay float32, because ${reason}`]
   const size = gradientBits === 8 ? '8 bits' : 'about 1 bit'
   const isTiny = `the model has at most ${maxExactParameters.toLocaleString('en')} parameters`
   if (swarm.plan.gradientBits === undefined) return ignored(`the run has at most ${fewRounds} rounds`)

@@ -96,7 +96,7 @@ export function requireAdmitted(
 ): void {
   const { current } = historyOf(swarm, signed.roster, changes)
   if (!hasMember(current, self) && !current.removed.has(self))
-    throw peerError({ code: 'PEER_BAD_ROSTER', reason: 'it does not contain this peer' })
+    throw peerError({ code: 'PEER_BAD_ROSTER', reason: 'it does not contain this member' })
 }
 
 /**

@@ -37,7 +37,7 @@ test('status and open say which release wrote the directory, what it holds, and 
   assert.deepEqual(ofStatus, ofOpen)
   assert.match(
     ofOpen.join('\n'),
-    /the preview.*12D3KooW.*n = 2, f = 0.*model of step \d+ of 200.*init next.yaml --from/s,
+    /the preview.*12D3KooW.*n = 2, f = 0.*model of round \d+ of 200.*init next.yaml --from/s,
   )
 })
 

@@ -34,7 +34,7 @@ export function checkNaming({ log, swarm }: PlayedRun): string[] {
       .lives.flatMap((life) => life.log.split('\n'))
       .filter((line) => /FINDING_(OVERSIZED|UPDATES)/.test(line))
     const about = (site: number) =>
-      findings.find((line) => line.includes(site === observer ? 'This peer' : `${peers[site]}`))
+      findings.find((line) => line.includes(site === observer ? 'This member' : `${peers[site]}`))
     for (const site of honest)
       assert.ok(!about(site), `naming: m${observer} names the honest m${site}: ${about(site)}`)
     for (const site of hasFramer ? sitesWith(consortium, 'attacker') : [])

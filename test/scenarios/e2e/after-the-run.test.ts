@@ -46,7 +46,7 @@ test('a tiny site that the swarm gets wrong keeps a right model, whatever its te
   assert.deepEqual([verdict?.together.accuracy, verdict?.alone?.accuracy, verdict?.own?.accuracy], [0, 1, 1])
   assert.match(
     peers[1]?.output ?? '',
-    /^The personalised model of this peer is .* held-out training samples: .*own\.safetensors$/m,
+    /^The personalised model of this member is .* held-out training samples: .*own\.safetensors$/m,
   )
   assert.equal((await readOutcome(without)).verdict?.own, null)
   assert.ok(!existsSync(join(without, 'own.safetensors')))

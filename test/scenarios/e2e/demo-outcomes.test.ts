@@ -18,7 +18,7 @@ test('Ctrl-C ends the demo and every process of it', async () => {
     '100000',
     '--keep',
   )
-  await demo.says(/2 of 2 peers up/)
+  await demo.says(/2 of 2 members up/)
   demo.kill('SIGINT')
   assert.equal(await demo.ended(), 130)
   const kept = await demo.says(/^kept: (.*)/m)
@@ -38,5 +38,5 @@ test('plain averaging does not withstand one attacker, and the demo reports the 
   assert.equal(report.swarm.f, 0)
   for (const { honest, accuracy } of report.peers)
     if (honest) assert.ok(accuracy !== null && accuracy < 0.5, `accuracy ${accuracy}`)
-  assert.match(demo.output, /the 2 honest peers got 0\.\d+.* of the test images right/)
+  assert.match(demo.output, /the 2 honest members got 0\.\d+.* of the test images right/)
 })

@@ -49,8 +49,8 @@ test('the demo trains as separate processes, reports each of them, and leaves no
     assert.ok(rssBytes > 0)
   }
   assert.ok(report.spread !== null && report.spread < 0.01, `the models differ by ${report.spread}`)
-  assert.match(demo.output, /^1 of 4 peers attacked \(sign-flip:scale=3\); .*\.$/m)
-  assert.match(demo.output, /^Peer 4 forged .*\n {2}(?:Caught|Not caught): /m)
+  assert.match(demo.output, /^1 of 4 members attacked \(sign-flip:scale=3\); .*\.$/m)
+  assert.match(demo.output, /^Member 4 forged .*\n {2}(?:Caught|Not caught): /m)
   assert.match(demo.output, /^ {2}Attack sign-flip: sends .*\n {2}Rule lenient>clamp: discounts /m)
   assert.match(demo.output, /^Next, try plain averaging:\n.* demo --rule average /m)
   assert.deepEqual(await left(), before)

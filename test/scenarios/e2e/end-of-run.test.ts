@@ -72,7 +72,7 @@ test('the end of a run', async (t) => {
   })
 
   await t.test('more rounds for which nobody came leave the run finished', async () => {
-    assert.match(await shownStatus(data), /\(finished, .*\nstep +2 of 2/s)
+    assert.match(await shownStatus(data), /\(finished, .*\nround +2 of 2/s)
   })
 
   await t.test('the next run inherits no warning, verdict or own model', async () => {
@@ -87,7 +87,7 @@ test('the end of a run', async (t) => {
     'a continued run that has lost its checkpoint ends with its model, and says how to go on',
     async () => {
       await rm(join(data, 'checkpoint.safetensors'))
-      assert.match(await up('--no-baseline').succeeds(), /^done +4 steps/m)
+      assert.match(await up('--no-baseline').succeeds(), /^done +4 rounds/m)
       const refused = up('--rounds', '6')
       assert.equal(await refused.ended(), 1)
       assert.match(refused.errors, /init next\.yaml --from/)

@@ -11,29 +11,30 @@ import { MedoidProcess, temporaryDirectory } from './daemons.ts'
 /** Every line that such a rehearsal may print before its result. */
 const expectedLines = [
   /^$/,
-  /^4 peers train /,
-  /^page: http:/,
-  /^\d of 4 peers up/,
+  /^4 members train /,
+  /^dashboard: http:/,
+  /^\d of 4 members up/,
+  /^round +\d+ of \d+: .* at member 1$/,
   /^models: /,
   /^round limit: /,
-  /^peer(?: \d)? {2}/,
-  /^All 4 peers were honest; their models are equal\.$/,
+  /^member(?: \d)? {2}/,
+  /^All 4 members were honest; their models are equal\.$/,
 ]
 const linesOfScripts = [
   /^Scripts run in temporary copies/,
   /^To compare with training alone, add --baseline\./,
-  /^peers? [\d, ]+: the script trains on cpu/,
+  /^members? [\d, ]+: the script trains on cpu/,
 ]
 const linesOfVerdicts = [
-  /^Each honest peer now trains alone/,
+  /^Each honest member now trains alone/,
   /^The gain from the swarm on the same test samples, with its 95 % confidence interval/,
-  /^The (?:accuracy|loss) decides for peer 1, peer 2, peer 3, peer 4, /,
-  /^The swarm .* peer \d/,
-  /^The personalised model of peer \d/,
-  /^One model now trains on the data of these 4 peers together/,
+  /^The (?:accuracy|loss) decides for member 1, member 2, member 3, member 4, /,
+  /^The swarm .* member \d/,
+  /^The personalised model of member \d/,
+  /^One model now trains on the data of these 4 members together/,
   /^The reference is one model/,
   /^For CSV and SVG files: /,
-  /^4 peers also have a personalised model, such as \S+own\.safetensors$/,
+  /^4 members also have a personalised model, such as \S+own\.safetensors$/,
 ]
 const linesOfPooledScores = [
   /^240 cases of 4 sites, pooled:$/,
@@ -110,7 +111,7 @@ while (await swarm.receive()) {
 const kinds: Record<string, Kind> = {
   'a built-in classifier': {
     ...builtIn((x) => (x > 0 ? 'ill' : 'well')),
-    furtherLines: [...linesOfVerdicts, ...linesOfPooledScores, /^Accuracy on each peer's own test samples/],
+    furtherLines: [...linesOfVerdicts, ...linesOfPooledScores, /^Accuracy on each member's own test samples/],
     result: /got [\d.]+(?: to [\d.]+)? of their test samples right/,
   },
   'a built-in regression': {
@@ -149,7 +150,7 @@ for (const [name, { files, init, options, furtherLines, result }] of Object.entr
     const ending = lines.slice(-4).join('\n')
     assert.match(
       ending,
-      /^Result: the 4 honest peers .* after 6 rounds in \d+ s\.\n\nNext, start the real swarm:\n/,
+      /^Result: the 4 honest members .* after 6 rounds in \d+ s\.\n\nNext, start the real swarm:\n/,
     )
     assert.match(ending, result)
     assert.match(ending, new RegExp(`medoid up --swarm s\\.yaml ${options[0]} [^#]*$`))
@@ -160,6 +161,6 @@ for (const [name, { files, init, options, furtherLines, result }] of Object.entr
     const measured = points.filter(({ figures }) =>
       ['loss', 'accuracy', 'concordance'].some((one) => one in figures),
     )
-    const rounds = measured.flatMap(({ curve, step }) => (curve === 'peer 2' && step > 0 ? step : []))
+    const rounds = measured.flatMap(({ curve, step }) => (curve === 'member 2' && step > 0 ? step : []))
     assert.deepEqual(rounds, [1, 2, 3, 4, 5, 6])
   })

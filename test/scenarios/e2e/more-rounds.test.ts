@@ -71,7 +71,7 @@ test('scripts go on from their model without the founder, and with a new member'
     [{ rounds: 2 }, /pass --rounds 4/],
     [{ add: [dropped] }, /--add names/],
     [{ drop: [added] }, /--drop names/],
-    [{ data: founder, drop: [dropped] }, /not a member of the next run/],
+    [{ data: founder, drop: [dropped] }, /no place in the next run/],
   ] as const)
     await assert.rejects(readNextOrigin({ ...change, ...flags }), { code: 'DAEMON_CANNOT_CONTINUE', message })
 
@@ -180,7 +180,7 @@ test('a table keeps its classes, categories and means in more rounds and in a ne
 
   // The loss falls, so the first round has the greatest. The second run remembers the option.
   const best = join(from, 'best-loss')
-  assert.match(more.output, /^best .*best-loss: step 1, loss /m)
+  assert.match(more.output, /^best .*best-loss: round 1, loss /m)
   assert.deepEqual([(await saved(best)).metadata.step, await formatIn(best)], ['1', before])
   const lossOf = async (model: string) => {
     const command = new MedoidProcess(

@@ -83,8 +83,8 @@ test('medoid status shows a running rehearsal, but an ended one only on request'
   assert.deepEqual(
     running.map(({ names, peer, step, ended, isRehearsed }) => [names[peer], step, ended, isRehearsed]),
     [
-      ['peer 1', 1, undefined, true],
-      ['peer 2', 1, undefined, true],
+      ['member 1', 1, undefined, true],
+      ['member 2', 1, undefined, true],
     ],
   )
 
@@ -95,7 +95,7 @@ test('medoid status shows a running rehearsal, but an ended one only on request'
   assert.match(none.errors, /DAEMON_NOT_RUNNING/)
   const named = medoid('status', '--data', '.medoid/rehearsal')
   assert.equal(await named.ended(), 1)
-  assert.match(named.output, /\(stopped, in .*^name +peer 2$/ms)
+  assert.match(named.output, /\(stopped, in .*^name +member 2$/ms)
 })
 
 async function savedText(link: Locator): Promise<string> {
@@ -138,15 +138,15 @@ test("a rehearsal's page begins with its answers, has the export's names, and is
   await tab.goto(await medoid('open', '--no-browser').says(address))
 
   const helped = tab.getByRole('region', { name: 'Has the swarm helped?' })
-  await helped.getByText(/^(?:Yes|No|Unclear) for peer 1/).waitFor()
+  await helped.getByText(/^(?:Yes|No|Unclear) for member 1/).waitFor()
   assert.deepEqual((await tab.locator('h2').allInnerTexts()).slice(0, 2), [
     'Has the swarm helped?',
     'Which model should each site use?',
   ])
-  assert.match(await savedText(helped.getByRole('link')), />peer 1: .*>peer 2: /s)
+  assert.match(await savedText(helped.getByRole('link')), />member 1: .*>member 2: /s)
   assert.equal(await helped.getByRole('table').count(), 0)
   const models = tab.getByRole('region', { name: 'Which model should each site use?' })
-  const advice = [...(await models.innerText()).matchAll(/(peer \d): the (\w+) model\s+(\S+)/g)]
+  const advice = [...(await models.innerText()).matchAll(/(member \d): the (\w+) model\s+(\S+)/g)]
   assert.equal(advice.length, 2)
   for (const [, name = '', model, path] of advice) {
     const file = model === 'global' ? 'model.safetensors' : 'own.safetensors'
@@ -161,10 +161,10 @@ test("a rehearsal's page begins with its answers, has the export's names, and is
     await exported('scores.csv'),
   )
   assert.equal(await savedText(scores.getByRole('link', { name: 'ROC curve' })), await exported('roc.svg'))
-  assert.match(await exported('scores.csv'), /peer 1.*peer 2/s)
+  assert.match(await exported('scores.csv'), /member 1.*member 2/s)
   assert.deepEqual(await scores.getByRole('table').last().getByRole('rowheader').allInnerTexts(), [
-    'peer 1',
-    'peer 2',
+    'member 1',
+    'member 2',
   ])
 
   assert.ok(await scores.getByText('Threshold 0.5', { exact: true }).isVisible())
@@ -178,6 +178,6 @@ test("a rehearsal's page begins with its answers, has the export's names, and is
 
   await rm(join(directory, '<b>out/peer-1'), { recursive: true })
   await tab.reload()
-  await models.getByText('peer 2:').waitFor()
+  await models.getByText('member 2:').waitFor()
   assert.doesNotMatch(await models.innerText(), /peer.1/)
 })

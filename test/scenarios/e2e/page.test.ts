@@ -184,7 +184,7 @@ test('after its run, a member with cheap data of its own gets a verdict and its 
   )
   for (const peer of peers) await peer.succeeds()
   const [sentence = ''] =
-    /^The swarm .* this peer.*$/m.exec(peers[0]?.output ?? '') ?? assert.fail(peers[0]?.output)
+    /^The swarm .* this member.*$/m.exec(peers[0]?.output ?? '') ?? assert.fail(peers[0]?.output)
   const reports = await Promise.all(
     data.map(async (one) => JSON.parse(await readFile(join(one, 'report.json'), 'utf8'))),
   )

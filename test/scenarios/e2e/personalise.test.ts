@@ -43,7 +43,7 @@ test('a script fine-tunes for a quarter of the rounds, and keeps the best blend'
     [await savedIn(far, 'own.safetensors'), await savedIn(far, 'model.safetensors')],
     [105, 255],
   )
-  assert.match(peers[0]?.output ?? '', /^On the held-out samples of this peer, fine-tuning beat/m)
+  assert.match(peers[0]?.output ?? '', /^On the held-out samples of this member, fine-tuning beat/m)
 
   // Among ten samples, 41.25 at the fine-tuned 258.75 is too small a gain over 45. A quarter of the way there is not.
   const kept = (await readOutcome(near)).fineTuning

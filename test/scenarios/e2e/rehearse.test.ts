@@ -84,11 +84,11 @@ test('a script that fails for ever ends the rehearsal, and its error is shown', 
   const directory = await temporaryDirectory()
   const rehearsal = await start(directory, ['n=2', 'f=0'], ['1', 'broken'], ...trainer)
   assert.equal(await rehearsal.ended(), 1)
-  assert.match(rehearsal.output, /^page: http:\/\/127\.0\.0\.1:/m)
-  assert.match(rehearsal.output, /^peer 2 \| RangeError: no such column$/m)
+  assert.match(rehearsal.output, /^dashboard: http:\/\/127\.0\.0\.1:/m)
+  assert.match(rehearsal.output, /^member 2 \| RangeError: no such column$/m)
   assert.match(
     rehearsal.errors,
-    /^COMMAND_PEER_FAILED: .* peer 2 failed\. Its script failed 3 times in a row/,
+    /^COMMAND_PEER_FAILED: .* member 2 failed\. Its script failed 3 times in a row/,
   )
 })
 
@@ -131,7 +131,7 @@ test('a model file beside the swarm file is trained, and a swarm of one does exa
   assert.deepEqual([verdict?.samples, verdict?.together.accuracy, verdict?.together.loss], [20, 1, loss])
   assert.deepEqual(verdict?.alone, verdict?.together)
   assert.deepEqual([verdict?.mostFrequent?.class, verdict?.mostFrequent?.accuracy], ['well', 13 / 20])
-  assert.match(rehearsal.output, /^The swarm did not help peer 1: training alone has the same accuracy\.$/m)
+  assert.match(rehearsal.output, /^The swarm did not help member 1: training alone has the same accuracy\.$/m)
 })
 
 test('a founder that a signal ends while it starts is reported, and nobody waits for it', async () => {
@@ -139,5 +139,8 @@ test('a founder that a signal ends while it starts is reported, and nobody waits
   // The parent of the script's shell is the founder's daemon.
   const rehearsal = await start(directory, [], [], '--trainer', 'kill -KILL $PPID', '--no-page')
   assert.equal(await rehearsal.ended(), 1)
-  assert.match(rehearsal.errors, /^COMMAND_PEER_FAILED: .* peer 1 failed\. Its process ended with SIGKILL\./)
+  assert.match(
+    rehearsal.errors,
+    /^COMMAND_PEER_FAILED: .* member 1 failed\. Its process ended with SIGKILL\./,
+  )
 })

@@ -36,7 +36,7 @@ test('after a run, status, check, curves and pack work, and the pack has no key 
   const shown = await printed((print) => status({ data, json: false }, print))
   assert.match(
     shown,
-    /\(finished, in .*^name +CHU Liège$.*^step +3 of 3: done$.*^record .*: vouched for by CHU Liège \(enough/ms,
+    /\(finished, in .*^name +CHU Liège$.*^round +3 of 3: done$.*^record .*: vouched for by CHU Liège \(enough/ms,
   )
   assert.equal(JSON.parse(await printed((print) => status({ data, json: true }, print))).ended, 'finished')
   const checked = await printed((print) => check({ file: data, json: false, outsideProof: false }, print))

@@ -38,7 +38,7 @@ test('four daemons join by multiaddr and train; one is killed on the way and the
     assert.equal(metadata.accuracy, undefined)
   }
 
-  assert.match(printed.output, /step +\d+ of 10: learning/)
+  assert.match(printed.output, /round +\d+ of 10: learning/)
   assert.match(printed.output, /time +compute \d+ %, network \d+ %, rule \d+ %, waiting \d+ %/)
   assert.equal(printed.output.match(/^member /gm)?.length, 4)
   assert.equal((await stat(keyPath(data[0] as string))).mode & 0o777, 0o600)

@@ -87,7 +87,7 @@ test('the status names a script that keeps crashing, until it has been corrected
 
   const status = await medoid('status', '--data', data).succeeds()
   assert.match(status, /^warning +MODEL_TRAINER_KEEPS_FAILING.*last could train.*no such column/m)
-  assert.match(status, /^step .*the trainer keeps failing/m)
+  assert.match(status, /^round .*the trainer keeps failing/m)
 
   await writeFile(join(directory, 'corrected'), '')
   await daemon.succeeds()

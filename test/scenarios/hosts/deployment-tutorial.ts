@@ -240,7 +240,7 @@ test('five sites train, with a late site, a replacement and more rounds', { time
   const continued = members.map((site) => site.type(commandOf('moreRounds', { STATE: site.state, TOTAL })))
   for (const daemon of continued) {
     const printed = await daemon.succeeds()
-    assert.match(printed, new RegExp(`^done +${TOTAL} steps`, 'm'))
+    assert.match(printed, new RegExp(`^done +${TOTAL} rounds`, 'm'))
     assert.match(printed, /^record .*: 5 vouch for this model/m)
     assert.ok(Number(capture(printed, /Final accuracy (\S+)/)) > 0.7, printed)
   }

@@ -315,7 +315,7 @@ test('the error for a peer with another wire version names both versions', async
   await newer.host.handle(protocolId('admission', 4), () => {})
   await assert.rejects(fetchDocument(joiner.host, { address: newer.address, signal: never }), {
     code: 'PEER_WIRE_VERSION',
-    message: /a newer medoid: it speaks version 4 .* this peer version 3/,
+    message: /a newer medoid: it speaks version 4 .* this member version 3/,
   })
 })
 

@@ -38,7 +38,7 @@ export interface AllreduceShape {
 }
 
 export const allreduceRow = protocolRow(
-  'All-reduce: peers average their gradients, each computing a part of the mean. A baseline without a defence, which one silent peer stops.',
+  'All-reduce: members average their gradients, each computing a part of the mean. A baseline without a defence, which one silent member stops.',
   { shape: oneOf('ring', 'butterfly') },
   ({ shape }) => ({
     ...serverless,
@@ -48,7 +48,7 @@ export const allreduceRow = protocolRow(
       assessAveraging(plan, {
         phase: 'gradient',
         rule: `all-reduce (${shape})`,
-        promise: 'each step takes the mean of all gradients, or is refused if one is missing',
+        promise: 'each round takes the mean of all gradients, or is refused if one is missing',
       }),
     describe: ({ dimension }, members) => describeParts(members.length, dimension),
     maxTraffic: ({ n, dimension }) => trafficToOnePeer(n, dimension)[shape],

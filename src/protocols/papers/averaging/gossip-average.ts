@@ -41,7 +41,7 @@ export interface GossipGraph {
 }
 
 export const gossipAverageRow = protocolRow(
-  'D-PSGD: each peer takes a step of its own, and averages its model with its neighbours in a graph. A baseline without a defence.',
+  'D-PSGD: each member takes a step of its own, and averages its model with its neighbours in a graph. A baseline without a defence.',
   {
     graph: oneOf(...graphKinds),
     degree: onlyWith('graph', ['random'], whole(2, 1000, 4)),

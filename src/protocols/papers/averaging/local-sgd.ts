@@ -45,7 +45,7 @@ export interface LocalSteps {
 }
 
 export const localSgdRow = protocolRow(
-  'Local SGD: peers train alone, and average their models every few steps. A baseline without a defence.',
+  'Local SGD: members train alone, and average their models every few steps. A baseline without a defence.',
   { local: whole(1, maxLocalSteps, 8) },
   ({ local }) => ({
     ...serverless,

@@ -41,7 +41,7 @@ export const psAverageRow = protocolRow(
       assessAveraging(plan, {
         phase: 'gradient',
         rule: 'averaging at a server',
-        promise: 'each step takes the mean of the gradients received',
+        promise: 'each round takes the mean of the gradients received',
       }),
     describe: ({ dimension }) => describeOneServer(dimension),
     maxTraffic: ({ dimension }) => ({ messages: 1, bytes: 4 * dimension }),

@@ -9,7 +9,7 @@ import { broadcastPhases, describeBtard } from './messages.ts'
 import { nonceBytes } from './public-randomness.ts'
 
 export const btardRow = protocolRow(
-  'BTARD: peers with the same data average gradients by verified all-reduce, check each other at random and ban attackers; no server.',
+  'BTARD: members with the same data average gradients by verified all-reduce, check each other at random and ban attackers; no server.',
   {
     tau: positiveNumber(1),
     validators: whole(1, 1000, 1),
@@ -68,15 +68,15 @@ function assessBtard(
     },
     {
       phase: 'gradient',
-      rule: 'banning silent peers',
-      bound: 'u = 0: an honest peer that is late is banned',
+      rule: 'banning silent members',
+      bound: 'u = 0: an honest member that is late is banned',
       needed: 0,
       has: -late,
       isNeededToRun: false,
     },
   ]
   const promise =
-    'honest models stay bit-identical, no honest peer is banned, and each wrong gradient may get its sender banned'
+    'honest models stay bit-identical, no honest member is banned, and each wrong gradient may get its sender banned'
   return assessBounds({ n, f, late, policy, bounds, promise })
 }
 

@@ -95,10 +95,10 @@ export type BtardProblem =
 export const btardSentences: Sentences<BtardProblem> = {
   /** The other members have banned this peer. */
   AGREEMENT_BTARD_BANNED: ({ step, offence }) =>
-    `The other members banned this peer at step ${step}: it ${offences[offence]}. If it is honest, it was late or disconnected, or its data or backend differ. Use a longer deadline, and the same data and version as the others.`,
+    `The other members banned this member at round ${step}: it ${offences[offence]}. If it is honest, it was late or disconnected, or its data or backend differ. Use a longer deadline, and the same data and version as the others.`,
   /** More than f members are banned. */
   AGREEMENT_BTARD_TOO_MANY: ({ step, banned, f }) =>
-    `At step ${step}, ${banned} members are banned, but f = ${f}: there are more attackers than declared, or this peer was disconnected. Declare a larger f, or use a longer deadline.`,
+    `At round ${step}, ${banned} members are banned, but f = ${f}: there are more attackers than declared, or this member was disconnected. Declare a larger f, or use a longer deadline.`,
 }
 
 export const btardError = createErrorFactory(btardSentences)

@@ -10,7 +10,7 @@ import { replicatedServer } from './replicated-server.ts'
 import { describeReplicated, readReplicatedRoles, roles, vectorTraffic } from './replication.ts'
 
 export const byzsgdRow = protocolRow(
-  "ByzSGD: replicated servers, none of which need be trusted. Workers take the median of the servers' models. Servers apply the rule to gradients, and every few steps take the median of each other's models. The paper's rule is mda.",
+  "ByzSGD: replicated servers, none of which need be trusted. Workers take the median of the servers' models. Servers apply the rule to gradients, and every few rounds take the median of each other's models. The paper's rule is mda.",
   {
     servers: whole(1, 100, 5),
     serverF: wordOr('most', ['most'], whole(0, 100, 0)),
@@ -25,7 +25,7 @@ export const byzsgdRow = protocolRow(
 )
 
 export const guanyuRow = protocolRow(
-  "GuanYu, the first version of ByzSGD: servers exchange models at every step, and tolerating as many attackers takes more servers and workers. The paper's rule is multikrum.",
+  "GuanYu, the first version of ByzSGD: servers exchange models in every round, and tolerating as many attackers takes more servers and workers. The paper's rule is multikrum.",
   {
     servers: whole(1, 100, 6),
     serverF: wordOr('most', ['most'], whole(0, 100, 0)),

@@ -26,7 +26,7 @@ interface GossipVariant {
 }
 
 export const clippedGossipRow = gossipRow(
-  'ClippedGossip: each peer takes a step and moves towards its neighbours in a graph; a radius limits how far each of them can pull it.',
+  'ClippedGossip: each member takes a step and moves towards its neighbours in a graph; a radius limits how far each of them can pull it.',
   { name: 'clipped-gossip', clipFactors: clippedGossipFactors, error: clippedGossipError },
 )
 
@@ -115,7 +115,7 @@ function assessGossip(
   const isOnTime = policy === 'synchronous' && effectiveLate(plan) === 0
   const factor = isOnTime ? contractionOnGraph(graph, maxAttackers, error) : undefined
   const isProven = factor !== undefined && factor < 1
-  const premise = `with at most ${maxAttackers} attackers among the neighbours of a peer,`
+  const premise = `with at most ${maxAttackers} attackers among the neighbours of a member,`
   const promise = isProven
     ? `${premise} each exchange leaves at most ${factor.toFixed(3)} of the honest models' distance to their mean`
     : `${premise} honest models stay close in graphs that mix well, according to the papers; nothing is proven for this graph`

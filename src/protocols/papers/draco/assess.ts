@@ -48,7 +48,7 @@ function findProblem({ n, f, code }: DracoPlan): DracoProblem | undefined {
 
 function describeGuarantee({ f, code }: DracoPlan): string {
   const accuracy = code === 'repetition' ? 'bit for bit' : 'up to the rounding of float64'
-  return `each step uses the mean gradient of all batches, ${accuracy}, whatever ${f} workers send, or is refused`
+  return `each round uses the mean gradient of all batches, ${accuracy}, whatever ${f} workers send, or is refused`
 }
 
 /**

@@ -17,7 +17,7 @@ const paper: PaperBounds = {
 }
 
 export const liubeiRow = protocolRow(
-  "LiuBei: replicated servers, none of which need be trusted. A worker asks one server per step for its model, and filters out forged ones. Servers apply the rule to gradients, and every few steps take the median of each other's models. The paper uses the rule mda and contract=meamed.",
+  "LiuBei: replicated servers, none of which need be trusted. A worker asks one server per round for its model, and filters out forged ones. Servers apply the rule to gradients, and every few rounds take the median of each other's models. The paper uses the rule mda and contract=meamed.",
   {
     servers: whole(1, 100, 4),
     serverF: wordOr('most', ['most'], whole(0, 100, 0)),

@@ -16,7 +16,7 @@ const preAggregators = ['none', 'nnm', 'arc'] as const
 type PreAggregator = (typeof preAggregators)[number]
 
 export const monnaRow = protocolRow(
-  'MoNNA: each peer takes a step with momentum, and continues with the mean of the models nearest to its own.',
+  'MoNNA: each member takes a step with momentum, and continues with the mean of the models nearest to its own.',
   { pre: oneOf(...preAggregators) },
   ({ pre }) => {
     const averaging = parseAgreementRule(pre === 'none' ? 'monna' : `${pre}>monna`)

@@ -19,7 +19,7 @@ interface RpelParameters {
 }
 
 export const rpelRow = protocolRow(
-  'RPEL: each peer takes a step, pulls the models of a few randomly drawn peers, and applies the model rule. The paper uses nnm>trmean.',
+  'RPEL: each member takes a step, pulls the models of a few randomly drawn members, and applies the model rule. The paper uses nnm>trmean.',
   {
     pulls: wordOr('auto', ['auto'], whole(1, 4095, 15)),
     delta: between(1e-9, 1, 0.1),
@@ -74,12 +74,12 @@ function assessRpel(plan: ProtocolPlan, parameters: RpelParameters): Guarantee {
     },
     {
       ...common,
-      rule: `${sample} and as many silent peers`,
+      rule: `${sample} and as many silent members`,
       bound: 's + 1 >= 3 b_hat + 1',
       needed: 3 * effectiveF + 1,
       isNeededToRun: false,
     },
   ]
-  const promise = `with probability ${1 - delta} no honest peer pulls from more than ${effectiveF} attackers among ${pulls} peers in ${horizon} steps; it is not proven that ${modelRule.text} then keeps the models together`
+  const promise = `with probability ${1 - delta} no honest member pulls from more than ${effectiveF} attackers among ${pulls} members in ${horizon} rounds; it is not proven that ${modelRule.text} then keeps the models together`
   return assessBounds({ n, f, policy, bounds, promise, isProven: false })
 }

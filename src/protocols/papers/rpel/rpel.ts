@@ -72,7 +72,7 @@ export async function* rpel(
     const received = gathered.received.map(({ peer }) => peer)
     const needed = fallbackRule.minimum(f)
     if (received.length < needed) {
-      const refusal = `${received.length} models, including this peer's own, are too few for any rule with ${f} attackers: ${needed} are needed`
+      const refusal = `${received.length} models, including this member's own, are too few for any rule with ${f} attackers: ${needed} are needed`
       const { missing } = gathered
       yield { step, gradient: undefined, model: undefined, times: timer.take(), received, missing, refusal }
       continue

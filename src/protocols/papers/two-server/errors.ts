@@ -34,7 +34,7 @@ export const twoServerSentences: Sentences<TwoServerProblem> = {
     `n = ${n}, f = ${f}: without the range check an attacker can add 2^63 to a coordinate without changing any distance. Enable the check, declare f = 0, or pass --outside-proof to start without a proof.`,
   /** Fewer than n - f workers sent a valid vector in time. */
   AGREEMENT_TWO_SERVER_TOO_FEW: ({ step, n, f, accepted }) =>
-    `Step ${step} needs valid vectors of ${n - f} of ${n} workers (f = ${f}), but only ${accepted} arrived. Use a longer deadline, or declare a larger f.`,
+    `Round ${step} needs valid vectors of ${n - f} of ${n} workers (f = ${f}), but only ${accepted} arrived. Use a longer deadline, or declare a larger f.`,
 }
 
 export const twoServerError = createErrorFactory(twoServerSentences)

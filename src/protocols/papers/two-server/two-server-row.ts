@@ -86,7 +86,7 @@ function describeGuarantee({ n, f, rule, fixedPoint = defaultFixedPoint }: TwoSe
   const precision = (2 ** -fixedPoint.fractionBits).toExponential(0)
   return provenStanding(
     { n, f, role: 'workers' },
-    `each step uses the result of ${rule.text} on the workers' vectors, to ${precision} per coordinate, ` +
+    `each round uses the result of ${rule.text} on the workers' vectors, to ${precision} per coordinate, ` +
       'and each server and the dealer only learns what src/protocols/papers/two-server/README.md lists, unless two of them cooperate',
   )
 }

@@ -4,7 +4,7 @@ import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { PlottedPoint, RunContent } from '../../status/run-content.ts'
 import { groupCoinciding } from '../coinciding-curves.ts'
 import { finiteFigures, formatCsv, inTraining, meanFigures, shownFigures } from '../figures.ts'
-import { listNames } from '../member-view.ts'
+import { listNames, shownLabel } from '../member-view.ts'
 import { rangeOfSites } from '../site-curves.ts'
 import { formatFigure, labelOf, metricsOf } from './format.ts'
 import { Card, Disclosure } from './parts.tsx'
@@ -56,7 +56,10 @@ export function Curves(props: CurvesProps) {
   const metric = metrics.includes(chosen) ? chosen : (metrics[0] ?? 'accuracy')
   const { listed, folded, content } = useMemo(() => {
     const drawn = isZoomed ? points.filter(({ step }) => step > 0) : points
-    const named = drawn.map((point) => ({ ...point, curve: names.get(point.curve) ?? point.curve }))
+    const named = drawn.map((point) => ({
+      ...point,
+      curve: names.get(point.curve) ?? shownLabel(point.curve),
+    }))
     const all = curvesOf(named, metric)
     const isSummary = own !== undefined && all.length > maxShown
     const folded = isSummary ? all.filter(({ label }) => label !== own) : []

@@ -89,7 +89,7 @@ function Page({ studyRun }: { readonly studyRun: string | undefined }) {
 
 function emptyText({ isConnected, isLive, state, runs }: LiveRun): string {
   if (!isConnected) return 'Connecting.'
-  if (isLive && state === undefined) return 'The peers are starting.'
+  if (isLive && state === undefined) return 'The members are starting.'
   return runs.length === 0 ? 'No run is recorded here.' : 'Loading the run.'
 }
 

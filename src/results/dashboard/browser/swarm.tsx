@@ -3,7 +3,7 @@
 import type { ComponentChildren } from 'preact'
 import { describeModel, formatBytes } from '../../../util/format.ts'
 import { listMembers } from '../large-swarm.ts'
-import { hasLeft, vouchText } from '../member-view.ts'
+import { hasLeft, shownLabel, vouchText } from '../member-view.ts'
 import { missingNotes, missingSentences } from '../missing-text.ts'
 import { scoreNotes } from '../scores/page-notes.ts'
 import { resultsTable } from '../site-results.ts'
@@ -31,7 +31,7 @@ export function Swarm({ swarm, curves, badge, pausesMs }: SwarmProps) {
   const { status, members, summary, nameOf, isLarge, isOutdated } = swarm
   const { name, steps } = status.swarm
   const own = curves.points
-    .filter(({ curve }) => (curves.names.get(curve) ?? curve) === nameOf(status.peer))
+    .filter(({ curve }) => (curves.names.get(curve) ?? shownLabel(curve)) === nameOf(status.peer))
     .sort((a, b) => a.step - b.step)
   const awaited = isOutdated || status.phase === 'done' ? [] : status.waitingFor.map(nameOf)
   return (

@@ -68,7 +68,7 @@ function withholdingSentences({ sites, classes, leftOut, incomplete }: PooledSco
 }
 
 export const modelDescriptions = {
-  personalised: 'For the personalised figures, each site scores its cases with its own model.',
+  personalised: 'For the personalised figures, each site scores its cases with its personalised model.',
   reference:
     "The reference is one model, trained on the sites' data together with the swarm's settings and as many gradients.",
 } as const

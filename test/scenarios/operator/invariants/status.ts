@@ -11,8 +11,8 @@ export async function checkStatus(
   const { code, text } = await life.type(site, ['status', ...options], { elsewhere })
   const { run } = life
   const ended = /(?:^peer .*\(|"ended":")(finished|stopped|failed)/m.exec(text)?.[1]
-  const step = Number(/(?:^step +|"step":)(\d+)/m.exec(text)?.[1])
-  const evidence = `${site.name}, exit ${code}: ${text.match(/^(?:peer|step) .*|.*[A-Z]_[A-Z].*/gm)?.join('\n') ?? text}`
+  const step = Number(/(?:^round +|"step":)(\d+)/m.exec(text)?.[1])
+  const evidence = `${site.name}, exit ${code}: ${text.match(/^(?:peer|round) .*|.*[A-Z]_[A-Z].*/gm)?.join('\n') ?? text}`
   if (site.isRunning) {
     const isAlive = ended === undefined && !text.includes('DAEMON_NOT_RUNNING')
     life.expect(isAlive && (elsewhere || code === 0), 'status knows that a member runs', evidence)

@@ -74,7 +74,7 @@ test("the summary keeps the worst site, the pooled result, the done line and thi
 test('the first 79 columns of the progress line have the members, the result and the time to the start', () => {
   assert.match(
     progressLine(consortiumAt(30)).slice(0, 79),
-    /^step 30\/60 \| 68\/71 connected \| accuracy 0\.8522 at step 30 \| 13 need attention/,
+    /^round 30\/60 \| 68\/71 connected \| accuracy 0\.8522 at round 30 \| 13 need attention/,
   )
   const withRoster = { ...gathering(66), members: consortiumAt(0).members }
   assert.match(progressLine(withRoster).slice(0, 79), /66 of 71 are here; starts within 9 min/)
@@ -106,7 +106,7 @@ test('a waiting founder can list all that are not there yet', () => {
 })
 
 test("a rehearsal's live table fits a terminal, and keeps the member that lags", () => {
-  const members = siteNames.map((_, i) => ({ name: `peer ${i + 1}`, attack: undefined }))
+  const members = siteNames.map((_, i) => ({ name: `member ${i + 1}`, attack: undefined }))
   const status = consortiumAt(30)
   const lines = statusTable(
     members,
@@ -115,7 +115,7 @@ test("a rehearsal's live table fits a terminal, and keeps the member that lags",
   assert.equal(lines.length, 18)
   assert.match(
     lines.join('\n'),
-    /^peer 61 +honest +12\/60.*\nand 55 more; 71 of 71 peers up, rounds 12 to 30/m,
+    /^member 61 +honest +12\/60.*\nand 55 more; 71 of 71 members up, rounds 12 to 30/m,
   )
   assert.match(introduction(71, Array(14).fill('ipm'), 'mlp'), /14 of which attack \(ipm\),/)
 })

@@ -3,10 +3,11 @@ import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { conclusionLines } from '../../../../src/cli/shared/peer-lines.ts'
 import { openPeerOutput } from '../../../../src/cli/shared/peer-output.ts'
 import { daemonError } from '../../../../src/daemon/errors.ts'
 import { LogFile, logPaths, maxLogBytes } from '../../../../src/daemon/state/log-file.ts'
-import { progressFilter } from '../../../../src/results/dashboard/progress-line.ts'
+import { progressFilter, resultReporter } from '../../../../src/results/dashboard/progress-line.ts'
 import { Screen } from '../../../../src/util/terminal/terminal.ts'
 import { statusOf } from '../../results/dashboard/sample-swarm.ts'
 
@@ -86,4 +87,33 @@ test('a progress line comes once a minute, at once for a stall, and never unchan
   ] as const
   for (const [status, seconds, expected] of moments)
     assert.equal(isNews(status, 1000 * seconds), expected, `${seconds}`)
+})
+
+test('a log gets one result for each tenth of the run, and leaves the last to the closing lines', () => {
+  const lineOf = resultReporter()
+  const steps = Array.from({ length: 21 }, (_, i) => 5 * i)
+  const lines = steps.flatMap(
+    (step) => lineOf({ step, accuracy: step / 100, loss: 1, samples: 9 }, 100) ?? [],
+  )
+  assert.deepEqual(
+    lines,
+    [1, 2, 3, 4, 5, 6, 7, 8, 9].map((tenth) => `round   ${tenth}0 of 100: accuracy 0.${tenth}000`),
+  )
+})
+
+test('the closing lines explain a finding only if the log has not shown it', () => {
+  const status = statusOf(0, 180)
+  const finding = { code: 'FINDING_LEFT_OUT', message: 'FINDING_LEFT_OUT: why', about: status.peer }
+  const report = { ...status, seconds: 1, stepMs: [], warnings: [finding] }
+  const warningsAt = (logLevel: 'info' | 'error') => {
+    const stream = { writableLength: 0, write() {} }
+    const output = openPeerOutput({ json: false, log: 'text', logLevel }, new Screen(stream), stream)
+    output.log.warn('why', { code: finding.code })
+    return conclusionLines(report, 'here', output.hasWarned).filter((line) => line.startsWith('warning'))
+  }
+  assert.match(
+    `${warningsAt('info')}`,
+    /^warning FINDING_LEFT_OUT still stands for .* status --data here has/,
+  )
+  assert.deepEqual(warningsAt('error'), ['warning FINDING_LEFT_OUT: why'])
 })

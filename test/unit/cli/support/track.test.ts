@@ -268,8 +268,8 @@ test("a private member's pack has none of its results", async (t) => {
   const { data, add } = stateDirectory(t)
   add('swarm', 8, { evaluation: { step: 8, accuracy: 0.8125, loss: 0.4375, samples: 1777 } })
   const lines = [
-    'step 8/8 | accuracy 0.8125 at step 8',
-    'done    8 steps, loss 4.375e-1 on 1777 test samples.',
+    'round 8/8 | accuracy 0.8125 at round 8',
+    'done    8 rounds, loss 4.375e-1 on 1777 test samples.',
   ]
   writeFileSync(
     join(data, 'medoid.log'),
@@ -285,5 +285,5 @@ test("a private member's pack has none of its results", async (t) => {
   assert.match(await packed(), /8125/)
   writeFileSync(bookmarkPath(data), '')
   assert.doesNotMatch(await packed(), /\.8125|4\.?375|\b1777\b|0\.125/)
-  assert.match(await packed(), /2026-01-02T03:04:05\.678Z info +step 8\/8 \| accuracy # at step 8/)
+  assert.match(await packed(), /2026-01-02T03:04:05\.678Z info +round 8\/8 \| accuracy # at round 8/)
 })

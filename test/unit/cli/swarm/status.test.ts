@@ -38,12 +38,9 @@ test('late members are reported with advice, and only then with what the proof c
   assert.match(lines[lines.indexOf(missing) + 1] ?? '', /^ +The proof covers .* only if at most 1 member was/)
 })
 
-test('the line of the rounds says what it counts, once there is anything to count', async () => {
-  const after = (lines: readonly string[]) => lines[lines.indexOf(lineOf(lines, 'rounds')) + 1] ?? ''
-  assert.doesNotMatch(after(await linesAfter('practical')), /exchanges/)
+test('it counts the exchanges beyond the proof', async () => {
   const lines = await linesAfter('practical', [() => {}])
-  assert.match(lineOf(lines, 'rounds'), /^rounds {5}8 beyond the proof, 0 by trimmed mean/)
-  assert.match(after(lines), /^ +the first two figures count exchanges/)
+  assert.match(lineOf(lines, 'exchanges'), /^exchanges {2}8 beyond the proof, 0 by trimmed mean/)
 })
 
 test('an engine that is not used comes with its reason', () => {
@@ -61,9 +58,9 @@ test('it shows what the rule did with each member, and the evidence of faults', 
   const text = formatStatus('here', statusOf(0, 40)).join('\n')
   assert.match(
     text,
-    /^member +…ample6 peer, working, .*\n +ignored in 7 of 8 steps since this peer started, distance 4\.0$/m,
+    /^member +…ample6 working, .*\n +ignored in 7 of 8 rounds since this member started, distance 4\.0$/m,
   )
-  assert.match(text, /^fault +MESH_EQUIVOCATION by …ample7, 40 times: sent two .*; first in step 1/m)
+  assert.match(text, /^fault +MESH_EQUIVOCATION by …ample7, 40 times: sent two .*; first in round 1/m)
 })
 
 test('it names the members whose model to take if too few vouch for this one', () => {

@@ -74,7 +74,7 @@ test('a joiner accepts the listed members, and shows their whole ids', async (t)
   const { startJoiner } = await foundWith(t, site.peer)
   const { outcome, log } = await startJoiner()
   assert.equal(outcome, undefined, log)
-  for (const heading of ['the swarm lists these other peers', 'the other members are']) {
+  for (const heading of ['the swarm lists these other members', 'the other members are']) {
     const line = log.split('\n').find((line) => line.includes(heading)) ?? assert.fail(log)
     assert.ok(line.includes(`Basel (${site.peer})`) && line.includes(`${founder.peer} (founder)`), line)
   }

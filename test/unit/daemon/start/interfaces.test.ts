@@ -72,7 +72,7 @@ test('without listen, all members of a swarm without listed members stay on loop
   const swarm = await LocalSwarm.create(t)
   const peers = await swarm.gather({ n: 2, f: 0 }, () => ({ listen: undefined }))
   for (const { status } of peers) assert.match(status.addresses.join(), /^\/ip4\/127\.0\.0\.1\/[^,]+$/)
-  assert.match(`${peers[0]?.log}`, /only peers on this machine can join/)
+  assert.match(`${peers[0]?.log}`, /only daemons on this machine can join/)
 })
 
 test('a founder that would announce such a swarm is refused', async (t) => {

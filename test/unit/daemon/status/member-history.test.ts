@@ -81,7 +81,7 @@ test('the end names a member that has missed many steps, with the causes', () =>
     warnings('b', ['away', 'failed', 'failed', ...times(7, 'counted')]),
     /The member b missed 3 of 10 rounds: in 2 its script had failed, in 1 it was not connected\.$/,
   )
-  assert.match(warnings('a', ['slow', 'counted']), /This peer missed 1 of 2 rounds.*members patience/)
+  assert.match(warnings('a', ['slow', 'counted']), /This member missed 1 of 2 rounds.*members patience/)
   // A restarted member is connected while it waits for the next block of rounds.
   assert.doesNotMatch(warnings('b', ['away', ...times(7, 'late'), 'counted']), /patience|^$/)
   assert.match(warnings('b', ['away', 'counted', ...times(7, 'late')]), /patience/)

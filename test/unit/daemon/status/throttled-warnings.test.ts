@@ -87,7 +87,7 @@ test('the first unproven round is logged at once, later ones as a count', async 
     rounds.add(step, 'model', model)
   }
   const line = (step: number, more: object) => [
-    `Round ${step} went on without the gradients of 1 late member. That is normal while a member joins or restarts. If it keeps happening, medoid status shows which member misses rounds, and why. The proof covers this exchange only if late members, absent members and attackers together are at most f, which this peer cannot check.`,
+    `Round ${step} went on without the gradients of 1 late member. That is normal while a member joins or restarts. If it keeps happening, medoid status shows which member misses rounds, and why. The proof covers this exchange only if late members, absent members and attackers together are at most f, which this member cannot check.`,
     { code: 'DAEMON_UNPROVEN_ROUND', ...more },
   ]
   // Two rounds a step: the rest of the first five, and the first of the sixth.

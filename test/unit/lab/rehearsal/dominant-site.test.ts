@@ -9,7 +9,7 @@ function adviceFor(sizes: readonly number[], f = 1): string {
 }
 
 test('a rehearsal advises more rounds if an honest site has most of the data', () => {
-  assert.match(adviceFor([10, 70, 10, 10]), /peer 2 has 70 % .* as many rounds/)
+  assert.match(adviceFor([10, 70, 10, 10]), /member 2 has 70 % .* as many rounds/)
   assert.equal(adviceFor([20, 40, 20, 20]), '')
   assert.equal(adviceFor([10, 70, 10, 10], 0), '')
   assert.equal(adviceFor([10, 10, 10, 2 ** 31]), '')

@@ -4,8 +4,8 @@ import { MemberLogs } from '../../../../src/lab/rehearsal/member-logs.ts'
 import { createLog } from '../../../../src/util/log.ts'
 
 const [a, b] = [
-  { peer: '12D3KooWa', number: 1, name: 'peer 1' },
-  { peer: '12D3KooWb', number: 2, name: 'peer 2' },
+  { peer: '12D3KooWa', number: 1, name: 'member 1' },
+  { peer: '12D3KooWb', number: 2, name: 'member 2' },
 ]
 
 function open() {
@@ -25,12 +25,12 @@ test("each script's output stays in one piece, and a warning appears once for ea
   first.error('the disk is full\x1b[2J')
   const lines = logs.takeLines()
   assert.deepEqual(lines.slice(0, 4), [
-    'peer 1 | epoch 1',
-    'peer 2 | Traceback',
-    'peer 2 | KeyError',
-    'peers 1, 2: warning: MESH_BAD: sent nonsense peer=peer 2',
+    'member 1 | epoch 1',
+    'member 2 | Traceback',
+    'member 2 | KeyError',
+    'members 1, 2: warning: MESH_BAD: sent nonsense peer=peer 2',
   ])
-  assert.match(lines[4] ?? '', /^peer 1: error: the disk is full\P{C}*$/u)
+  assert.match(lines[4] ?? '', /^member 1: error: the disk is full\P{C}*$/u)
   first.warn('sent nonsense', { code: 'MESH_BAD', peer: b.peer })
   assert.deepEqual(logs.takeLines(), [])
 })
@@ -43,7 +43,7 @@ test('a fault is shown once, whoever sees it later and however often', () => {
   first.warn('sent two messages', { ...fault, times: 3 })
   second.warn('sent two messages', fault)
   second.warn('sent two messages', { ...fault, peer: a.peer })
-  assert.deepEqual(logs.takeLines(), ['peer 2: warning: MESH_EQUIVOCATION: sent two messages peer=peer 1'])
+  assert.deepEqual(logs.takeLines(), ['member 2: warning: MESH_EQUIVOCATION: sent two messages peer=peer 1'])
 })
 
 test('failures of a script count until it trains again, also if they are alike', () => {
@@ -68,5 +68,5 @@ test("an honest member's stall is shown, and an attacker's is not", () => {
   const write = (line: string) => logs.add({ ...b, attack: 'silent' }, line)
   for (const log of [first, createLog({ level: 'debug', format: 'json', write })])
     log.warn('stalled', { code: 'DAEMON_STALLED' })
-  assert.deepEqual(logs.takeLines(), ['peer 1: warning: DAEMON_STALLED: stalled'])
+  assert.deepEqual(logs.takeLines(), ['member 1: warning: DAEMON_STALLED: stalled'])
 })

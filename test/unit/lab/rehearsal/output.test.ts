@@ -56,15 +56,15 @@ test('the result names unchecked labels, and mixes no figure of training into th
   const untested = { fromScript: 'training', labelCheck: 'few-samples' } as const
   const peers = report.peers.map((one, i) => (i === 1 ? { ...one, ...untested } : one))
   const text = resultLines({ ...report, peers }).join('\n')
-  assert.match(text, /^The labels of peer 2 were not checked/m)
-  assert.match(text, /honest peer with this figure \(of 2\) got 0.9500 of their test samples right/)
+  assert.match(text, /^The labels of member 2 were not checked/m)
+  assert.match(text, /honest member with this figure \(of 2\) got 0.9500 of their test samples right/)
 })
 
 test('a rare class gets its own line, and the mean F1 score says that it is one', () => {
-  const pooledScores = poolScores([{ name: 'peer 1', report: allScoresOf(sampleCases(1, [190, 10])) }], 0)
+  const pooledScores = poolScores([{ name: 'member 1', report: allScoresOf(sampleCases(1, [190, 10])) }], 0)
   const peers = report.peers.map((one) => ({ ...one, computed: { f1: 0.487 } }))
   const text = resultLines({ ...report, peers, pooledScores }).join('\n')
-  assert.match(text, /^peer .* macroF1 /m)
+  assert.match(text, /^member .* macroF1 /m)
   assert.match(
     text,
     /^The class "class 1" is rare, so the accuracy says little\. Its pooled AUC is 0\.\d{3} /m,
@@ -73,34 +73,37 @@ test('a rare class gets its own line, and the mean F1 score says that it is one'
 
 test('the last lines have the figures of the run', () => {
   assert.deepEqual(demoResultLines(report).slice(-2), [
-    "1 of 3 peers attacked (ipm:tau=2); the honest peers' models differ by 0.23 % of their norm.",
-    'Result: the 2 honest peers got 0.9500 to 0.9612 of the test images right after 10 rounds in 62 s.',
+    "1 of 3 members attacked (ipm:tau=2); the honest members' models differ by 0.23 % of their norm.",
+    'Result: the 2 honest members got 0.9500 to 0.9612 of the test images right after 10 rounds in 62 s.',
   ])
   const honest = {
     ...report,
     spread: 0,
     peers: report.peers.slice(0, 2).map((one) => ({ ...one, accuracy: 0.95 })),
   }
-  assert.match(conclusionOf(honest), /^All 2 peers were honest; their models are equal\.\n.* got 0\.9500 of /)
+  assert.match(
+    conclusionOf(honest),
+    /^All 2 members were honest; their models are equal\.\n.* got 0\.9500 of /,
+  )
   assert.match(
     conclusionOf({ ...honest, peers: honest.peers.map((one) => ({ ...one, keepsWeights: true })) }),
     /; their exchanged weights are equal; the weights that stay at each site were not compared\.$/m,
   )
   assert.match(
     conclusionOf({ ...report, spread: null }),
-    /learning diverged after 10 rounds in 62 s\.\nWhen last measured, the 2 honest peers got .* right\.$/,
+    /learning diverged after 10 rounds in 62 s\.\nWhen last measured, the 2 honest members got .* right\.$/,
   )
 })
 
 test('the table has a line for each peer, even if it does not answer', () => {
   const peers = [
-    { name: 'peer 1', attack: undefined },
-    { name: 'peer 2', attack: 'silent', hasStarted: true },
+    { name: 'member 1', attack: undefined },
+    { name: 'member 2', attack: 'silent', hasStarted: true },
   ]
   const [, first, second] = statusTable(peers, [undefined, undefined])
-  assert.match(first ?? '', /^peer 1 +honest +starting$/)
-  assert.match(second ?? '', /^peer 2 +silent +ended or busy$/)
-  assert.equal(statusSummary([undefined, undefined]), '0 of 2 peers up')
+  assert.match(first ?? '', /^member 1 +honest +starting$/)
+  assert.match(second ?? '', /^member 2 +silent +ended or busy$/)
+  assert.equal(statusSummary([undefined, undefined]), '0 of 2 members up')
 })
 
 test('a log gets a line when all peers are up, and then at most one a minute', () => {
@@ -123,10 +126,13 @@ test('a script gets a column for each of its metrics, and none for what it does 
   })
   const [head, first, , attacker] = resultTable(scripted({ dice: 0.8 }, null))
   assert.deepEqual(head?.split(/ {2,}/), ['peer', 'role', 'test samples', 'dice', 'sent', 'per round'])
-  assert.match(first ?? '', /^peer 1 +honest +50 +0\.8000 /)
+  assert.match(first ?? '', /^member 1 +honest +50 +0\.8000 /)
   assert.doesNotMatch(attacker ?? '', /0\.8/)
-  assert.match(conclusionOf(scripted({}, null)), /the 2 honest peers reported no metrics after/)
-  assert.match(conclusionOf(scripted({ dice: 0.8 }, null)), /the 2 honest peers reported dice 0\.8000 after/)
+  assert.match(conclusionOf(scripted({}, null)), /the 2 honest members reported no metrics after/)
+  assert.match(
+    conclusionOf(scripted({ dice: 0.8 }, null)),
+    /the 2 honest members reported dice 0\.8000 after/,
+  )
   assert.match(conclusionOf(scripted({}, 0.25)), /had a loss of 0\.2500 on their test samples after/)
 })
 
@@ -138,7 +144,7 @@ test('the result repeats what seemed wrong with a script, and says if its figure
     warnings: i === 1 ? warnings : [],
   }))
   const [warning, , , sentence] = resultLines({ ...report, peers }).slice(-4)
-  assert.equal(warning, 'peer 2: warning: IDLE: The model never changed.')
+  assert.equal(warning, 'member 2: warning: IDLE: The model never changed.')
   assert.match(sentence ?? '', /of their last training samples right/)
 })
 
@@ -149,7 +155,7 @@ test("a member's own finding stands for the others' lines about it", () => {
     warnings: [{ code: `${i}`, message: `FINDING of ${i}`, about: 'id1' }],
   }))
   const lines = resultLines({ ...report, peers }).filter((line) => line.includes('FINDING'))
-  assert.deepEqual(lines, ['peer 2: warning: FINDING of 1'])
+  assert.deepEqual(lines, ['member 2: warning: FINDING of 1'])
 })
 
 test('the advice of a finding that an earlier release has stored is replaced too', () => {
@@ -173,16 +179,16 @@ test('a finding about a staged attacker gives no advice', () => {
       const peers = report.peers.map((one, i) =>
         i === 1 ? { ...one, peer: member, attack: attack ?? null, honest: !attack } : { ...one, warnings },
       )
-      const named = { peer: member, number: 2, name: 'peer 2', attack }
+      const named = { peer: member, number: 2, name: 'member 2', attack }
       const logs = new MemberLogs([named])
       logs.add(named, JSON.stringify({ level: 'warn', time: '', code, msg: message }))
       const view = viewSwarm([
         ...sampleSwarm(40, { warnings }).slice(0, 1),
-        { name: 'peer 2', status: { ...statusOf(1, 40), ...(attack && { attack }) } },
+        { name: 'member 2', status: { ...statusOf(1, 40), ...(attack && { attack }) } },
       ])
       const [result, live] = [resultLines({ ...report, peers }), logs.takeLines()]
       if (attack) {
-        assert.match(result.join('\n'), /^Peer 2 attacked\.\n {2}Caught: it (?:got|has|differs) .*\w\.$/m)
+        assert.match(result.join('\n'), /^Member 2 attacked\.\n {2}Caught: it (?:got|has|differs) .*\w\.$/m)
         assert.doesNotMatch(result.join('\n'), /warning|FINDING|Ask|Compare|remove/)
         assert.deepEqual(live, [])
         assert.match(`${view?.findings.join('\n')}`, /\. Its attack is staged\.$/m)
@@ -205,29 +211,29 @@ test('under a staged attack, the result says that a member with a finding is hon
   }
   assert.match(
     resultWith('id1', false),
-    /findings about peer 2 concern honest members, and the staged attack/,
+    /findings about member 2 concern honest members, and the staged attack/,
   )
   assert.doesNotMatch(resultWith('id2', false), /concern honest/)
   assert.doesNotMatch(resultWith('id1', true), /concern honest/)
 })
 
 test("an attacker's missed rounds are a warning, unless its attack explains them", () => {
-  const missed = (who: string) => [{ code: 'DAEMON_MISSED_STEPS', message: `${who} missed 9 steps.` }]
+  const missed = (who: string) => [{ code: 'DAEMON_MISSED_STEPS', message: `${who} missed 9 rounds.` }]
   const resultWith = (code: string) => {
     const seen = { warnings: missed('The member p3'), faults: [{ peer: 'p3', code, count: 9 }] }
     const peers = report.peers.map((one) => ({
       ...one,
-      ...(one.honest ? seen : { warnings: missed('This peer') }),
+      ...(one.honest ? seen : { warnings: missed('This member') }),
     }))
     return resultLines({ ...report, peers }).filter((line) => /caught|warning/i.test(line))
   }
   assert.deepEqual(resultWith('CODEC_NOT_FINITE'), [
     '  Caught: it sent a vector that contains NaN or an infinity.',
-    '  Caught: it missed 9 steps.',
+    '  Caught: it missed 9 rounds.',
   ])
   assert.deepEqual(resultWith('MESH_STALE'), [
-    '  Not caught: no honest peer reports it at the end of the run.',
-    'peer 3: warning: This peer missed 9 steps.',
+    '  Not caught: no honest member reports it at the end of the run.',
+    'member 3: warning: This member missed 9 rounds.',
   ])
 })
 
@@ -244,28 +250,28 @@ test("the demo's equivocator gets no warning that it is late, once it is caught"
 })
 
 test('beside a staged attack, the fault of an honest member and other trouble with the attacker still show', () => {
-  const honest = { peer: 'p1', number: 1, name: 'peer 1' }
-  const logs = new MemberLogs([honest, { peer: 'p2', number: 2, name: 'peer 2', attack: 'nan' }])
+  const honest = { peer: 'p1', number: 1, name: 'member 1' }
+  const logs = new MemberLogs([honest, { peer: 'p2', number: 2, name: 'member 2', attack: 'nan' }])
   const warn = (code: string, peer: string) =>
     logs.add(honest, JSON.stringify({ level: 'warn', time: '', msg: 'text', code, peer }))
   warn('CODEC_NOT_FINITE', 'p2')
   warn('CODEC_NOT_FINITE', 'p1')
   warn('PULL_STALLED', 'p2')
   assert.deepEqual(logs.takeLines(), [
-    'peer 1: warning: CODEC_NOT_FINITE: text peer=peer 1',
-    'peer 1: warning: PULL_STALLED: text peer=peer 2',
+    'member 1: warning: CODEC_NOT_FINITE: text peer=peer 1',
+    'member 1: warning: PULL_STALLED: text peer=peer 2',
   ])
 })
 
 test('only an honest peer warns that a round is outside the proof', () => {
   const members = [
-    { peer: 'p1', number: 1, name: 'peer 1' },
-    { peer: 'p2', number: 2, name: 'peer 2', attack: 'ipm' },
+    { peer: 'p1', number: 1, name: 'member 1' },
+    { peer: 'p2', number: 2, name: 'member 2', attack: 'ipm' },
   ]
   const logs = new MemberLogs(members)
   for (const member of members)
     logs.add(member, JSON.stringify({ level: 'warn', time: '', msg: 'text', code: 'DAEMON_UNPROVEN_ROUND' }))
-  assert.deepEqual(logs.takeLines(), ['peer 1: warning: DAEMON_UNPROVEN_ROUND: text'])
+  assert.deepEqual(logs.takeLines(), ['member 1: warning: DAEMON_UNPROVEN_ROUND: text'])
 })
 
 test('two sites that stopped early get one warning each, which does not mention privacy', () => {
@@ -283,14 +289,14 @@ test('two sites that stopped early get one warning each, which does not mention 
     resultLines({ ...report, peers }).filter((line) => line.includes('warning')),
     [1, 2].map(
       (k) =>
-        `peer ${k}: warning: DAEMON_MISSED_STEPS: This peer missed 4 of 10 rounds: in 4 it did not train.`,
+        `member ${k}: warning: DAEMON_MISSED_STEPS: This member missed 4 of 10 rounds: in 4 it did not train.`,
     ),
   )
 })
 
 test('a late return shows no step past the last one', () => {
   const status = { ...statusOf(0, 40), step: 183 }
-  assert.match(progressLine(status), /^step 180\/180 /)
+  assert.match(progressLine(status), /^round 180\/180 /)
   assert.match(statusSummary([status]), /round 180 of 180/)
 })
 
@@ -302,10 +308,10 @@ test('a member that missed steps is named once, although the others count differ
     warnings:
       i === absent
         ? []
-        : [{ code: 'MISSED', message: `MISSED: The member id${absent} missed ${9 - i} steps` }],
+        : [{ code: 'MISSED', message: `MISSED: The member id${absent} missed ${9 - i} rounds` }],
   }))
   const lines = resultLines({ ...report, peers }).filter((line) => line.includes('MISSED'))
-  assert.deepEqual(lines, [`warning: MISSED: Peer ${absent + 1} missed 9 steps`])
+  assert.deepEqual(lines, [`warning: MISSED: Member ${absent + 1} missed 9 rounds`])
 })
 
 test('a later warning of a script does not replace an earlier one in the summary', () => {
@@ -326,13 +332,13 @@ test("the result quotes a script's metric of held-out data, not its first one", 
 })
 
 test('split models are a result of a staged attack, and otherwise a warning', () => {
-  const honest = { peer: 'ID1', number: 1, name: 'peer 1' }
+  const honest = { peer: 'ID1', number: 1, name: 'member 1' }
   for (const attack of ['equivocate', undefined]) {
-    const logs = new MemberLogs([honest, { peer: 'ID2', number: 2, name: 'peer 2', attack }])
+    const logs = new MemberLogs([honest, { peer: 'ID2', number: 2, name: 'member 2', attack }])
     logs.add(honest, JSON.stringify({ level: 'warn', time: '', code: 'DAEMON_MODELS_SPLIT', msg: '' }))
     assert.match(
       `${logs.takeLines()}`,
-      attack ? /^peer 1: the peers' models differ/ : /warning: DAEMON_MODELS_SPLIT/,
+      attack ? /^member 1: the members' models differ/ : /warning: DAEMON_MODELS_SPLIT/,
     )
   }
 })

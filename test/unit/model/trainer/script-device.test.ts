@@ -14,7 +14,7 @@ const cases = [
 
 for (const { device, gpu, warns } of cases)
   test(`the device ${device} is named once, and --gpu ${gpu} gets ${warns ? 'a' : 'no'} warning`, async (t) => {
-    const member = { peer: '12D3KooWa', number: 1, name: 'peer 1' }
+    const member = { peer: '12D3KooWa', number: 1, name: 'member 1' }
     const logs = new MemberLogs([member])
     const log = createLog({ level: 'info', format: 'json', write: (line) => logs.add(member, line) })
     const command = normalisedTrainer({ trained: { samples: 12, device } })
@@ -22,6 +22,9 @@ for (const { device, gpu, warns } of cases)
     t.after(() => trainer.abort())
     for (const step of [1, 2]) await trainer.descend({ step, round: step }, () => false)
     const lines = logs.takeLines()
-    assert.equal(lines.filter((line) => line.startsWith(`peer 1: the script trains on ${device}`)).length, 1)
+    assert.equal(
+      lines.filter((line) => line.startsWith(`member 1: the script trains on ${device}`)).length,
+      1,
+    )
     assert.equal(lines.join().includes('MODEL_TRAINER_UNUSED_GPU'), warns)
   })

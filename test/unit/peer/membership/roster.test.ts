@@ -79,7 +79,7 @@ test('the error for an invalid roster names the reason', async () => {
       founder,
       rosterOf(swarmId, membersOf(stranger, ...others.map(({ peer }) => peer))),
     ),
-    'does not contain this peer': await signRoster(
+    'does not contain this member': await signRoster(
       founder,
       rosterOf(swarmId, membersOf(founder.peer, stranger, (others[1] as Identity).peer)),
     ),

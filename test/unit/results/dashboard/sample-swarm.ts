@@ -65,7 +65,7 @@ export function statusOf(position: number, step: number): DaemonStatus {
               code: 'MESH_EQUIVOCATION',
               message: 'sent two different messages under one tag',
               count: step,
-              evidence: 'first in step 1, in its message 1/gradient/value/0',
+              evidence: 'first in round 1, in its message 1/gradient/value/0',
             },
           ],
     evaluation: { step, accuracy: 0.1 + 0.85 * progress, loss: 2.3 * (1 - progress) + 0.15, samples: 10_000 },

@@ -11,7 +11,7 @@ const site = (name: string, samples: number, metrics: Record<string, number>, st
 test('the table explains a step beyond the planned ones', () => {
   const sites = [site('a', 10, { auroc: 0.5 }), site('b', 30, { auroc: 0.9 })]
   const sentencesOf = (steps: number) => `${resultsTable(sites, { step: 9, swarm: { steps } })?.sentences}`
-  assert.match(sentencesOf(6), /Step 9 is a repetition of the last round, 6\./)
+  assert.match(sentencesOf(6), /Round 9 is a repetition of the last round, 6\./)
   assert.doesNotMatch(sentencesOf(9), /repetition/)
 })
 

@@ -41,7 +41,7 @@ test('a finding is shown once, under the name of its member', () => {
   const finding = { code: 'X', message: 'X: It differs.', about: statusOf(2, 40).peer }
   const warnings = [{ code: 'Y', message: 'Y: No finding.' }, finding]
   assert.deepEqual(viewSwarm(sampleSwarm(40, { warnings }))?.findings, ['peer 3: It differs.'])
-  const message = `FINDING_ATTACKER: The member ${finding.about} lied in 2 of 3 steps.`
+  const message = `FINDING_ATTACKER: The member ${finding.about} lied in 2 of 3 rounds.`
   const proven = { warnings: [{ ...finding, code: 'FINDING_ATTACKER', message }] }
   assert.deepEqual(viewSwarm(sampleSwarm(40, proven))?.findings, ['peer 3 lied in 2 of 3 rounds.'])
   assert.deepEqual(viewSwarm(sampleSwarm(180, proven))?.findings, [])

@@ -214,7 +214,7 @@ test('the guard needs an honest majority among the pulled models and a deadline,
   ) => parseProtocol(text).assess({ ...planOf({ ...swarm, n, f, modelRule }), policy })
   assert.match(
     assess('rpel', 100, 10).sentence,
-    /no honest peer pulls from more than 9 attackers among 27 peers in 200 steps/,
+    /no honest member pulls from more than 9 attackers among 27 members in 200 rounds/,
   )
   for (const [text, n, f, standing] of [
     ['rpel', 100, 10, 'outside-proof'],
