@@ -1,8 +1,8 @@
 /** Records a peer for `medoid status`, its dashboard and its next start. `medoid up` and `runDaemon` share it. */
 
 import type { StepEvaluation } from '../../results/dashboard/figures.ts'
-import { swarmLine } from '../../results/dashboard/progress-line.ts'
 import { ownCurve, shownLabel } from '../../results/dashboard/member-view.ts'
+import { swarmLine } from '../../results/dashboard/progress-line.ts'
 import { SwarmSource } from '../../results/dashboard/swarm-source.ts'
 import type { ModelFiles, ReportedFigures, WatchedPeer } from '../../results/status/run-content.ts'
 import type { DaemonStatus } from '../../results/status/status.ts'

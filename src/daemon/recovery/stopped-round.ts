@@ -5,6 +5,14 @@
  * The round's file either lists every message signed from its step on, or does not exist: a process signs nothing after
  * it has written the file, and the next one removes it before it signs. Without the file, the reservation applies.
  */
+
+import type { Mesh, Milliseconds, PublishOptions, Step, Tag } from '../../messaging/mesh.ts'
+import { formatTag } from '../../messaging/tag.ts'
+import { wrapMesh } from '../../messaging/wrap-mesh.ts'
+import { type Learner, wrapLearner } from '../../model/learner.ts'
+import { timeoutSignal } from '../../peer/base/own-time.ts'
+import { reasonOf } from '../../util/coded-error.ts'
+import { type Log, logLineOf } from '../../util/log.ts'
 import {
   readPayload,
   removeSavedRound,
@@ -12,14 +20,7 @@ import {
   type StoredMessage,
   writePayload,
 } from '../saved-rounds/round-file.ts'
-import type { Mesh, Milliseconds, PublishOptions, Step, Tag } from '../../messaging/mesh.ts'
-import { formatTag } from '../../messaging/tag.ts'
-import { wrapMesh } from '../../messaging/wrap-mesh.ts'
-import { type Learner, wrapLearner } from '../../model/learner.ts'
-import { timeoutSignal } from '../../peer/base/own-time.ts'
 import { stateError } from '../state/errors.ts'
-import { reasonOf } from '../../util/coded-error.ts'
-import { type Log, logLineOf } from '../../util/log.ts'
 import type { SavedState } from './recovery-rules.ts'
 import type { ReservedSteps } from './reserved-steps.ts'
 import { isConstant } from './write-then-sign.ts'

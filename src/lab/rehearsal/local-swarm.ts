@@ -1,8 +1,8 @@
 /** The processes of a rehearsal: starts them, shows their status and their warnings, and waits for their end. */
-import { resultReporter } from '../../results/dashboard/progress-line.ts'
+
 import { setTimeout } from 'node:timers/promises'
 import { SplitLog } from '../../attack/split-log.ts'
-import { swarmLine } from '../../results/dashboard/progress-line.ts'
+import { resultReporter, swarmLine } from '../../results/dashboard/progress-line.ts'
 import { recordMs } from '../../results/dashboard/run-watcher.ts'
 import { SwarmSource } from '../../results/dashboard/swarm-source.ts'
 import type { DaemonReport, DaemonStatus } from '../../results/status/status.ts'
