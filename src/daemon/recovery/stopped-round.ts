@@ -69,6 +69,7 @@ export class StoppedRound {
         await options.mesh.publish(tag, message.bytes ?? bytes, how)
       },
       offer: (tag, payload) => {
+        if (isConstant(tag)) return options.mesh.offer(tag, payload)
         if (this.#isStopped) return
         this.#unlistedStep = Math.max(this.#unlistedStep, tag.step)
         // The next `publish` reports a failure.
