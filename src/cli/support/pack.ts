@@ -136,7 +136,7 @@ export async function pack(flags: PackFlags, print: (line: string) => void): Pro
 
 /** The texts that are known to quote no record: those with codes of the network and the swarm, and a few warnings. */
 const harmless =
-  /^(?:warning )?(?!DAEMON_(?:UNFIT_DATA|UNFIT_STATISTICS|OTHER_FACT))(?:(?:AGREEMENT|CODEC|DAEMON|GOSSIP|MESH|PEER|SWARM)_|not all members|step \d|outside the proof|repeated lines)/
+  /^(?:warning )?(?!DAEMON_(?:UNFIT_DATA|UNFIT_STATISTICS|OTHER_FACT))(?:(?:AGREEMENT|CODEC|DAEMON|GOSSIP|MESH|PEER|SWARM)_|not all members|(?:round|step) \d|outside the proof|repeated lines)/
 
 /** Keeps the time, the level and the code of a line of the log. Keeps its text only if that cannot quote a record. */
 function withoutRecords(line: string): string {

@@ -125,7 +125,7 @@ test('a script gets a column for each of its metrics, and none for what it does 
     peers: report.peers.map((one) => ({ ...one, accuracy: null, ...(one.honest && { metrics, loss }) })),
   })
   const [head, first, , attacker] = resultTable(scripted({ dice: 0.8 }, null))
-  assert.deepEqual(head?.split(/ {2,}/), ['peer', 'role', 'test samples', 'dice', 'sent', 'per round'])
+  assert.deepEqual(head?.split(/ {2,}/), ['member', 'role', 'test samples', 'dice', 'sent', 'per round'])
   assert.match(first ?? '', /^member 1 +honest +50 +0\.8000 /)
   assert.doesNotMatch(attacker ?? '', /0\.8/)
   assert.match(conclusionOf(scripted({}, null)), /the 2 honest members reported no metrics after/)
