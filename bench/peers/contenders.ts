@@ -64,6 +64,9 @@ export const fastest = {
   nvflare: { ...nvflare('NVFlare, adaquant', 'float16', 'adaquant'), allowedError: 0.5 },
 } satisfies Record<string, Contender>
 
+/** Sends two thin matrices for each tensor, as float16, and adds their error to the next update. */
+export const powerSgd = (rank: number) => hivemind(`hivemind, PowerSGD of rank ${rank}`, `PowerSGD:${rank}`)
+
 export const otherSettings: readonly Contender[] = [
   // Momentum departs from the mean on purpose, so only this row's errors are those of quantisation.
   medoid('medoid, no momentum', here, '--set=agreement.serverOptimiser=none'),

@@ -25,7 +25,12 @@ export interface Task extends Contender {
   readonly directory: string
   /** Print the output of the framework's processes. */
   readonly verbose: boolean
+  /** Replaces the noise by real training. `file` is from prepare_fine_tuning.py. */
+  readonly fineTuning?: { readonly file: string; readonly seed: number }
 }
+
+/** A site's test of the model that it has received, and the CPU time in which it has then trained that model. */
+export type Training = Readonly<Record<'correct' | 'tested' | 'trainingSeconds', number>>
 
 export interface Setup {
   /** The end of the run closes it. */
@@ -42,6 +47,8 @@ export interface Run extends Sandbox {
   advance(): Promise<{ seconds: number; cpuSeconds: number }>
   /** The errors of all rounds so far. Throws if a round has not given every site the average. */
   errors(): AveragingErrors
+  /** With `fineTuning`: what each site has done since the last round. */
+  trainings(): Training[]
 }
 
 /** workload.py sends float32 in base64. */
@@ -52,7 +59,7 @@ function decodeSample(text: string): number[] {
 
 /** Collects the sites' reports. A site waits before it sends, until `release`. */
 function listenToSites(path: string, { sites, silenceMs }: Task) {
-  const reports: (Report & { readonly at: number })[] = []
+  const reports: (Report & { readonly at: number; readonly training?: Training })[] = []
   const waiting: Socket[] = []
   const server = createServer((socket) => {
     createInterface({ input: socket })
@@ -121,6 +128,8 @@ export async function withRun<T>(
       FLWR_DISABLE_RUNTIME_DEPENDENCY_INSTALLATION: '1',
       ORT_DISABLE_TELEMETRY: '1',
       PEERS_DTYPE: task.dtype,
+      PEERS_FINE_TUNING: task.fineTuning?.file,
+      PEERS_SEED: task.fineTuning?.seed.toString(),
       PEERS_ADDRESSES: addresses.join(' '),
       PEERS_PARAMETERS: `${parameters}`,
       // The sites report a round's result when they begin the next one.
@@ -162,10 +171,11 @@ export async function withRun<T>(
     const rounds = Array.from({ length: round }, (_, i) => reports.of(i + 1))
     return checkAverages(rounds, task.allowedError, task.droppedUpdates)
   }
+  const trainings = () => reports.of(round).flatMap(({ training }) => training ?? [])
   try {
     // The sites start, and train for the first time.
     await advance()
-    return await use({ ...sandbox, advance, errors })
+    return await use({ ...sandbox, advance, errors, trainings })
   } catch (error) {
     throw new Error(`${(error as Error).message}. Its last output:\n${output}`)
   } finally {

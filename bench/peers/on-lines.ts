@@ -5,10 +5,10 @@ import { type Run, type Task, withRun } from './measure.ts'
 import type { Result, Sample } from './results.ts'
 
 /** The start is not timed, so the first model may travel on fast links. */
-const startMbit = 500
+export const startMbit = 500
 
 /** Times the next round. `mbitOf` is the bandwidth of each host's link. */
-async function timeRound(
+export async function timeRound(
   run: Run,
   { hasServer }: Task,
   lines: Lines,

@@ -1,10 +1,14 @@
-"""Peers with hivemind's DecentralizedAverager, the all-reduce behind its Optimizer. Argument: the compression."""
+"""Peers with hivemind's DecentralizedAverager, the all-reduce behind its Optimizer.
+
+Argument: a class of hivemind.compression, or PowerSGD:RANK.
+"""
 
 from __future__ import annotations
 
 import os
 import sys
 import time
+from typing import Any
 
 import hivemind.compression
 import torch
@@ -12,12 +16,13 @@ import workload
 from hivemind.averaging import DecentralizedAverager
 from hivemind.averaging.control import AveragingStage, StepControl
 from hivemind.dht import DHT
+from hivemind.optim.power_sgd_averager import PowerSGDGradientAverager
 from hivemind.p2p import P2P
 
 
 def find_group(averager: DecentralizedAverager) -> StepControl:
     """hivemind's Optimizer, too, does this while it trains."""
-    step = averager.step(wait=False, require_trigger=True)
+    step = DecentralizedAverager.step(averager, wait=False, require_trigger=True)
     while step.stage != AveragingStage.AWAITING_TRIGGER and not step.done():
         time.sleep(0.02)
     return step
@@ -36,6 +41,16 @@ def average(averager: DecentralizedAverager, site: int, round: int, as_updates: 
         array += before
 
 
+def open_averager(compression: str, **options: Any) -> DecentralizedAverager:
+    model = [torch.from_numpy(array) for array in workload.first_model()]
+    name, _, rank = compression.partition(":")
+    if name != "PowerSGD":
+        return DecentralizedAverager(model, compression=getattr(hivemind.compression, name)(), **options)
+    halves = hivemind.compression.Float16Compression()
+    shared = [tensor.clone().share_memory_() for tensor in model]
+    return PowerSGDGradientAverager(model, int(rank), averaged_grads=shared, compression=halves, **options)
+
+
 def run_site(compression: str, site: int, initial_peers: list[str]) -> None:
     # hivemind would leave its sockets in /tmp.
     P2P._UNIX_SOCKET_PREFIX = f"/unix{os.getcwd()}/"
@@ -51,9 +66,9 @@ def run_site(compression: str, site: int, initial_peers: list[str]) -> None:
     if site == 0:
         for other in range(1, workload.SITES):
             workload.start(other, sys.executable, __file__, compression, other, *dht.get_visible_maddrs())
-    averager = DecentralizedAverager(
-        [torch.from_numpy(array) for array in workload.first_model()],
-        dht,
+    averager = open_averager(
+        compression,
+        dht=dht,
         start=True,
         prefix="peers",
         # A full group starts at once, without the wait for matchmaking.
@@ -64,12 +79,11 @@ def run_site(compression: str, site: int, initial_peers: list[str]) -> None:
         request_timeout=10,
         # With the default of 2**19, a small model has too few parts to share the work evenly.
         part_size_bytes=min(2**19, workload.PARAMETERS // workload.SITES // 2),
-        compression=getattr(hivemind.compression, compression)(),
         allow_state_sharing=False,
     )
     for round in range(1, workload.ROUNDS + 1):
         # 8 bits of a weight would round much of its update away.
-        average(averager, site, round, as_updates="8Bit" in compression)
+        average(averager, site, round, as_updates="8Bit" in compression or "PowerSGD" in compression)
 
 
 if __name__ == "__main__":

@@ -12,10 +12,13 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy
 from numpy.typing import NDArray
+
+if TYPE_CHECKING:
+    from fine_tuning import FineTuning
 
 # Of each site, and last of the server. Processes of one site reach each other at 127.0.0.1, which does not count.
 ADDRESSES = os.environ["PEERS_ADDRESSES"].split()
@@ -41,7 +44,19 @@ def shapes() -> list[tuple[int, ...]]:
     return [(words, WIDTH), *block * blocks, (PARAMETERS - blocks * size - words * WIDTH,)]
 
 
+@functools.lru_cache
+def real_task() -> FineTuning | None:
+    """In a whole run, it takes the place of the noise. Only then do all frameworks have PyTorch."""
+    if "PEERS_FINE_TUNING" not in os.environ:
+        return None
+    from fine_tuning import FineTuning
+
+    return FineTuning(os.environ["PEERS_FINE_TUNING"], SITES, int(os.environ["PEERS_SEED"]))
+
+
 def first_model() -> Arrays:
+    if task := real_task():
+        return task.arrays()
     random = numpy.random.default_rng(0)
     return [0.02 * random.standard_normal(shape, numpy.float32) for shape in shapes()]
 
@@ -84,7 +99,10 @@ def train(arrays: Arrays, site: int, round: int, meanwhile: Callable[[], Any] = 
     `meanwhile` is work that a framework hides behind the training. Returns its result.
     """
     report = {"site": site, "round": round, "at": time.time(), "received": sample(arrays)}
-    update(arrays, site, round)
+    if task := real_task():
+        report["training"] = task.update(arrays, site, round)
+    else:
+        update(arrays, site, round)
     report["trained"] = sample(arrays)
     with socket.socket(socket.AF_UNIX) as benchmark:
         benchmark.connect(os.environ["PEERS_SOCKET"])
