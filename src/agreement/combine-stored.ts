@@ -70,7 +70,9 @@ export async function combineStored(
   }
 
   const single = areEqual ? passOverOne(next.value) : undefined
-  const last = single ? { pass: single, origins: origins.slice(0, 1) } : { pass: next.value }
+  const last = single
+    ? { pass: single, origins: origins.slice(0, 1), keepsInputs: true }
+    : { pass: next.value }
   const distances = await run(combineStoredInto, { ...inputs, ...last, into })
   onDistances?.(single ? new Float64Array(origins.length) : distances)
   return into

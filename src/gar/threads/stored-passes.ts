@@ -35,7 +35,13 @@ export function originsOf(vectors: readonly Vector[]): VectorOrigin[] | undefine
 }
 
 type ReductionInputs = StoredInputs & { readonly pass: ReductionPass }
-type CombinationInputs = StoredInputs & { readonly pass: CombinationPass; readonly into: Float32Array }
+
+interface CombinationInputs extends StoredInputs {
+  readonly pass: CombinationPass
+  readonly into: Float32Array
+  /** Whether the result is known to equal every input, so that no distance needs measuring. @default false */
+  readonly keepsInputs?: boolean
+}
 
 /** Returns the squared distances that `pass` asks for; undefined if an input is not finite. */
 export const reduceStored = dividedPass('reduce', function* (input: ReductionInputs) {
@@ -48,10 +54,10 @@ export const reduceRows: RangeWork<ReductionInputs> = {
   name: 'reduce',
   *run({ pass, ...inputs }, { start, end }, onTerm) {
     const stripes = { sums: new Float64Array(distanceCount(pass)), onTerm }
-    const fused = pass.reduction.kind === 'inner-products' ? fusedKernels(inputs, pass)?.gram : undefined
+    const fused = fusedGram(inputs, pass)
     let from = start
     for (; fused !== undefined && from + rowLength <= end; from += rowLength) {
-      if (!fused(readDifferences(inputs, from), stripes.sums.length, onTerm)) return false
+      if (!fused.kernel(fused.read(inputs, from), stripes.sums.length, onTerm)) return false
       yield
     }
     for (; from < end; from += rowLength) {
@@ -72,7 +78,7 @@ export const combineStoredInto = dividedPass('combine', (input: CombinationInput
 
 export const combineRows: RangeWork<CombinationInputs> = {
   name: 'combine',
-  *run({ pass, into, ...inputs }, { start, end }, onTerm) {
+  *run({ pass, into, keepsInputs, ...inputs }, { start, end }, onTerm) {
     const n = inputs.origins.length
     const reduction = toFirstRow(1 + n)
     // The first sum is the result's distance from itself.
@@ -91,9 +97,8 @@ export const combineRows: RangeWork<CombinationInputs> = {
       const rows = readRows(inputs, pass, from)
       const result = blockMemory().row(0, Math.min(rowLength, end - from))
       if (!kernelsOf(inputs).combine(pass.combination, rows, 0, result.length, result)) return false
-      const vectors = [result, ...rows.vectors.slice(0, n)]
-      if (!sumStripes(inputs, { reduction }, { ...rows, vectors, mixes: [], checked: false }, stripes))
-        return false
+      const measured = { ...rows, vectors: [result, ...rows.vectors.slice(0, n)], mixes: [], checked: false }
+      if (!keepsInputs && !sumStripes(inputs, { reduction }, measured, stripes)) return false
       yield copyInto(bytesOf(result), bytesOf(into.subarray(from)))
     }
     return true
@@ -134,14 +139,27 @@ export const subtractFrom: BlockPass<
 
 /** Returns the fused kernels if the rows of the pass are plain differences from one model, as under local steps. */
 function fusedKernels(
-  { origins, kernels }: StoredInputs,
-  { mixes, withStart }: ReductionPass | CombinationPass,
+  inputs: StoredInputs,
+  pass: ReductionPass | CombinationPass,
 ): DifferenceKernels | undefined {
+  const { origins } = inputs
   const areDifferences = origins.every(
     ({ minuend, quantised }) => !quantised && minuend && minuend === origins[0]?.minuend,
   )
-  const arePlain = mixes.length === 0 && !withStart
-  return areDifferences && arePlain && kernels !== 'reference' ? memoryOf(origins).fused : undefined
+  return areDifferences && canFuse(inputs, pass) ? memoryOf(origins).fused : undefined
+}
+
+function canFuse({ kernels }: StoredInputs, { mixes, withStart }: ReductionPass | CombinationPass): boolean {
+  return mixes.length === 0 && !withStart && kernels !== 'reference'
+}
+
+/** Vectors that are no differences, such as LEARN's gradients, have the inner products of their differences from 0. */
+function fusedGram(inputs: StoredInputs, pass: ReductionPass) {
+  if (pass.reduction.kind !== 'inner-products' || !canFuse(inputs, pass)) return undefined
+  const ofDifferences = fusedKernels(inputs, pass)
+  if (ofDifferences) return { kernel: ofDifferences.gram, read: readDifferences }
+  const kernel = blockMemory().fused?.gram
+  return kernel && { kernel, read: readNegated }
 }
 
 function fusedSum(inputs: StoredInputs, pass: CombinationPass): DifferenceKernel | undefined {
@@ -161,6 +179,11 @@ function readDifferences({ origins }: StoredInputs, from: number): Differences {
     minuend: readMinuend(origins[0]?.minuend as Float32Array, from, memory.row(0, rowLength)),
     rows: origins.map(({ bytes }, i) => memory.read(bytes, { from, length: rowLength }, 1 + i)),
   }
+}
+
+function readNegated({ origins }: StoredInputs, from: number): Differences {
+  const rows = readOrigins(origins, from, rowLength)
+  return { minuend: blockMemory().row(0, rowLength).fill(0), rows }
 }
 
 function kernelsOf({ kernels }: StoredInputs): Kernels {
