@@ -238,15 +238,6 @@ class Exchange:
             )
 
 
-def exchange_of(model: Model, exchange: Sequence[str], local: Sequence[str]) -> Exchange:
-    if not model.is_sharded:
-        return Exchange(model, exchange, local)
-    from ._sharded import ShardedExchange, ShardedModule
-
-    assert isinstance(model, ShardedModule)
-    return ShardedExchange(model, exchange, local)
-
-
 def patterns_for(names: list[str], others: set[str]) -> list[str]:
     """Few patterns that match all `names`, and none of the `others`."""
     if len(names) <= _MAX_PATTERNS:

@@ -21,8 +21,8 @@ from ._model import Role, Use
 from ._swarm import Swarm
 
 if TYPE_CHECKING:
-    from ._flower_app import LocalGrid
     from ._flower_arrays import Array
+    from ._flower_grid import LocalGrid
 
     Arrays = dict[str, Array]
     #: The number of samples is the metric `samples`.

@@ -16,7 +16,7 @@ import numpy
 from keras import Layer, Variable, layers, ops, optimizers
 
 from ._keras_eager import eager_keras, values_of
-from ._measuring import MIN_SAMPLES, Outcome
+from ._measuring_outcome import MIN_SAMPLES, Outcome
 
 _UNOBSERVED = (
     "The script sets them itself, or copies them from another model. "

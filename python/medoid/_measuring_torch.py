@@ -22,9 +22,9 @@ from torch.utils.weak import WeakIdKeyDictionary
 
 from ._eager import eager
 from ._exchange import Exchange
-from ._measuring import MIN_SAMPLES, Outcome
 from ._measuring_layer import LayerWatch, Sums
 from ._measuring_names import JoinedNames
+from ._measuring_outcome import MIN_SAMPLES, Outcome
 from ._measuring_weights import HeldWeights
 from ._model import Model
 from ._modules import entries_of

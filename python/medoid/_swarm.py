@@ -26,7 +26,7 @@ from ._config import config
 from ._connection import Report, Request, map_memory, planned_steps, say_alone
 from ._device import with_device
 from ._ending import watch_final
-from ._exchange import Exchange, exchange_of
+from ._exchange import Exchange
 from ._facts import FREEZE_FACT, check_facts, stated_facts
 from ._fallback import has_own_fallback, script_frame
 from ._farewell import Farewell
@@ -35,7 +35,7 @@ from ._kinds import model_of
 from ._local import LocalTensors
 from ._measuring import MeasuringPass
 from ._metrics import entry_names, flat_metrics, sample_count
-from ._model import is_instance
+from ._model import Model, is_instance
 from ._ranks import connect, rank_and_count
 from ._replaced import ReplacedConstants, without_statistics
 from ._statistics import statistics_for_hello
@@ -263,7 +263,7 @@ class Swarm:
             return getattr(facts, name)
 
     def __connect(self) -> None:
-        self.__exchange = exchange_of(self.__model, *self.__patterns)
+        self.__exchange = _exchange_of(self.__model, *self.__patterns)
         self.__exchange.check()
         self.__exchange.make_exact(self.__exact)
         if self.__freeze_after is not None:
@@ -623,6 +623,15 @@ def _check_validate(validate: Evaluate, evaluate: Evaluate | None) -> None:
         raise TypeError(f"validate is a {type(validate).__name__}. Pass a function like evaluate.")
     if evaluate is None or evaluate == validate:
         raise ValueError("validate uses held-out training samples. Pass evaluate too, as another function.")
+
+
+def _exchange_of(model: Model, exchange: Sequence[str], local: Sequence[str]) -> Exchange:
+    if not model.is_sharded:
+        return Exchange(model, exchange, local)
+    from ._sharded import ShardedExchange, ShardedModule
+
+    assert isinstance(model, ShardedModule)
+    return ShardedExchange(model, exchange, local)
 
 
 def _leave_to_own_fallback() -> None:

@@ -108,9 +108,7 @@ class TorchTensor(Tensor):
         return squares, first, second
 
 
-def in_eval_mode(
-    module: torch.nn.Module, evaluate: Callable[[], Mapping[str, SupportsFloat]]
-) -> Mapping[str, Any]:
+def in_eval_mode(module: torch.nn.Module, evaluate: Callable[[], Mapping[str, SupportsFloat]]) -> Mapping[str, Any]:
     # Each part gets its own mode back, so that a frozen BatchNorm stays frozen.
     modes = [(part, part.training) for part in module.modules()]
     module.eval()

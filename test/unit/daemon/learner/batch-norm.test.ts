@@ -91,7 +91,7 @@ for (const [client, report, remedy] of [
   ['gives no reason', '{"measured": False}', /While swarm\.is_measuring is true/],
 ] as const)
   test(`the warning has a remedy for a client that ${client}`, withPython, async (t) => {
-    const body = `medoid._measuring.Outcome.report = lambda _: ${report}; model["w"][0] += 1; ${variance} += 1`
+    const body = `medoid._measuring_outcome.Outcome.report = lambda _: ${report}; model["w"][0] += 1; ${variance} += 1`
     const trainer = await start(t, 'None', body)
     await trainer.gradient({ step: 1, isMeasuring: true })
 
