@@ -21,7 +21,7 @@ import type { DescribeTag, Member, PeerId, Step, Tag, TagDescription } from '../
 import { sha256Bytes } from '../util/digest.ts'
 import { type ProtocolPlan, protocolRow, type Traffic } from './protocol.ts'
 import { describeRendezvous } from './rendezvous.ts'
-import { timedLearn } from './timed-learn.ts'
+import { learnTimes, timedLearn } from './timed-learn.ts'
 
 export const learnRow = protocolRow(
   'LEARN, which runs if a swarm file names no protocol: members without a server exchange gradients and models with all others. The other settings of `agreement` configure it.',
@@ -38,7 +38,9 @@ export const learnRow = protocolRow(
     sendsToAll: true,
     toleratesAnyOrder: true,
     canStream: true,
+    canStreamAttacks: true,
     keepsSentVectors: true,
+    judgesGradients: true,
     assess: assessLearn,
     attackedRule: asOnGradients,
     describe: (plan, members) => {
@@ -51,6 +53,8 @@ export const learnRow = protocolRow(
       const links = plan.n * (plan.n - 1)
       return { messages: messages * links, bytes: (bytes - savedByQuantisation(plan)) * links }
     },
+    repeatsVectors,
+    waitTimes: learnTimes,
     recovery: {
       kind: 'exchange',
       canRejoin: true,
@@ -60,9 +64,19 @@ export const learnRow = protocolRow(
         return (step) => ({ step, phase: 'model', kind: 'value', round: model - 1 })
       },
     },
+    ending: {
+      // Members that receive the same vectors end with the same bits. With f = 0, they always do.
+      takesOneModel: ({ f, modelRule }) => f > 0 && modelRule.sameForAll === 'always',
+      endsIfLeftBehind: true,
+    },
     run: timedLearn,
   }),
 )
+
+function repeatsVectors(plan: ProtocolPlan): boolean {
+  const agreesOnGradients = roundsPerStep(plan, plan.rule, plan.modelRule, plan).gradient(1) > 0
+  return plan.policy === 'synchronous' && agreesOnGradients && plan.rule.sameForAll === 'always'
+}
 
 function withQuantisedGradients(describe: DescribeTag, plan: ProtocolPlan): DescribeTag {
   const format = gradientFormatOf(plan)

@@ -21,9 +21,8 @@ import type { Layout } from '../model/flatten.ts'
 import type { Learner } from '../model/learner.ts'
 import type { ParameterInputs, ParameterSet, ParameterValues } from '../util/parameter.ts'
 import type { StoredBytes, Vector } from '../util/stored-data.ts'
-import type { OptimisedRounds } from './local-steps/optimiser/schedule.ts'
-import type { ReturnService } from './local-steps/returning/return-service.ts'
-import type { ResumedRound, RoundSaver } from './local-steps/returning/saved-interfaces.ts'
+import type { ReturnService } from './return-service.ts'
+import type { ResumedRound, RoundSaver } from './round-saver.ts'
 import type { ServerOptimiser } from './parse-optimiser.ts'
 
 /** The settings of a swarm that determine a protocol's guarantee, messages and costs. */
@@ -173,6 +172,14 @@ export type RecoveryMethod = (
   readonly canRejoin?: boolean
 }
 
+/** How the members of a protocol end their run. */
+export interface ProtocolEnding {
+  /** Whether members compare their final models, and take one of them. */
+  takesOneModel(plan: ProtocolPlan): boolean
+  /** Whether a member gives up once the others have finished without it, if the swarm has `synchrony.timetable`. */
+  readonly endsIfLeftBehind: boolean
+}
+
 /** Traffic in one step. A message to k members counts as k messages. `bytes` is the total length of the payloads. */
 export interface Traffic {
   readonly messages: number
@@ -229,8 +236,6 @@ export interface UpdateDescription {
   isCompressible(rounds: number): boolean
   /** Whether a run with that many rounds ends before later updates can correct the quantisation errors. */
   hasLastingErrors(rounds: number): boolean
-  /** Returns the times that a round with commitments allows for its transfers. */
-  waitTimes(settings: WaitSettings): WaitTimes
 }
 
 /** A protocol with values for all its parameters. */
@@ -304,6 +309,10 @@ export interface Protocol {
   readonly canStream?: boolean
   /** True if members leave every vector unchanged after sending it, so that the simulator need not copy it. */
   readonly keepsSentVectors?: boolean
+  /** Whether an attacker can stream too. */
+  readonly canStreamAttacks?: boolean
+  /** Whether a daemon may judge members by the direction of their gradients. Its thresholds are measured for LEARN. */
+  readonly judgesGradients?: boolean
 
   /** Returns the guarantee for these settings, or the error that says why nothing is guaranteed. */
   assess(plan: ProtocolPlan): Guarantee
@@ -319,8 +328,15 @@ export interface Protocol {
   maxTraffic(plan: ProtocolPlan, lastStep: Step): Traffic
   /** Returns the total traffic of all members in `step`, if nobody attacks or is missing. */
   cost(plan: ProtocolPlan, step: Step): Traffic
+  /** Whether all members send the same vectors after a step's first exchange, if nobody attacks or is late. @default false */
+  readonly repeatsVectors?: (plan: ProtocolPlan) => boolean
+
+  /** Returns the times that a round with a timetable allows for its transfers. Absent if the protocol has no timetable. */
+  readonly waitTimes?: (settings: WaitSettings, plan: ProtocolPlan) => WaitTimes
   /** Without a method, a member that was away cannot take part again. */
   readonly recovery?: RecoveryMethod | undefined
+  /** @default each member keeps its own final model, and waits for the others' last messages */
+  readonly ending?: ProtocolEnding
   run(mesh: Mesh, learner: Learner, options: RunOptions): AsyncGenerator<StepReport, void, undefined>
 }
 
@@ -346,4 +362,11 @@ export function protocolRow<P extends ParameterSet>(
   options: Pick<ProtocolRow<NoInfer<P>>, 'page' | 'trainerDefaults' | 'printedIfGiven'> = {},
 ): ProtocolRow {
   return { about, parameters, make: (values) => make(values as ParameterValues<P>), ...options }
+}
+
+/** The rounds that the schedule spans. A continued run has a schedule of its own. If there are none, the optimiser rests. */
+export interface OptimisedRounds {
+  /** The step before the first round. */
+  readonly after: Step
+  readonly last: Step
 }

@@ -2,14 +2,14 @@
 
 import type { ExchangeVectors } from '../agreement/averaging-agreement.ts'
 import { standingsAt } from '../agreement/equivocators.ts'
-import { maxGradientBytes } from '../agreement/gradients/format.ts'
+import { type GradientPlan, maxGradientBytes } from '../agreement/gradients/format.ts'
 import { minVectors } from '../agreement/guard.ts'
 import { type LearnOptions, learn } from '../agreement/learn.ts'
 import { type OnProgress, type StepReport, waitingCallback } from '../agreement/step-report.ts'
 import type { Clock, Mesh } from '../messaging/mesh.ts'
 import type { RoundWaiting } from '../messaging/waiting/interfaces.ts'
 import { TimedExchanges } from '../messaging/waiting/timed-exchanges.ts'
-import { exchangeTimes } from '../messaging/waiting/wait-times.ts'
+import { exchangeTimes, type WaitSettings, type WaitTimes } from '../messaging/waiting/wait-times.ts'
 import { WorkTimer } from '../messaging/waiting/work-timer.ts'
 import type { Learner } from '../model/learner.ts'
 
@@ -37,6 +37,12 @@ export async function* timedLearn(
   }
 }
 
+/** Returns the times that an exchange allows for its transfers. */
+export function learnTimes(settings: WaitSettings, plan: GradientPlan): WaitTimes {
+  const { n, dimension } = plan
+  return exchangeTimes(settings, { n, updateBytes: maxGradientBytes(plan), modelBytes: 4 * dimension })
+}
+
 /** The default limit follows from the training time, so a simulated member must measure that too. */
 function withWorkTimer(waiting: RoundWaiting): RoundWaiting {
   return waiting.settings.timetable ? { ...waiting, work: waiting.work ?? new WorkTimer() } : waiting
@@ -53,8 +59,7 @@ function exchangeWithinLimit(
   const { timetable, roundLimitMs } = waiting.settings
   if (f === 0 || (!timetable && roundLimitMs === undefined)) return undefined
   const n = mesh.members.length
-  const updateBytes = maxGradientBytes({ ...options, n, dimension, policy: wait.policy })
-  const times = exchangeTimes(waiting.settings, { n, updateBytes, modelBytes: 4 * dimension })
+  const times = learnTimes(waiting.settings, { ...options, n, dimension, policy: wait.policy })
   const quorum = minVectors({ n, f })
   const standingOf = standingsAt(mesh.self, options)
   const exchanges = new TimedExchanges(mesh, { waiting, times, f, quorum, standingOf, signal })

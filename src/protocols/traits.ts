@@ -39,10 +39,7 @@ export function areModelsEqual({ protocol, plan }: PlannedProtocol): boolean {
   return traitsOf(protocol).needsSameModel && isSameForAll
 }
 
-/**
- * Whether members compare their final models, and take one of them. Under LEARN, members that receive the same vectors
- * end with the same bits. With f = 0, they always do.
- */
+/** Whether members compare their final models, and take one of them. */
 export function endsWithOneModel({ protocol, plan }: PlannedProtocol): boolean {
-  return protocol.hasProfiles === true && plan.f > 0 && plan.modelRule.sameForAll === 'always'
+  return protocol.ending?.takesOneModel(plan) ?? false
 }

@@ -1,6 +1,5 @@
 /** What a member of LEARN sends to one other member, if nobody attacks or is late. All sizes are in bytes. */
 import { gradientFormatOf, lastFormatOf, usualBytesOf } from '../../agreement/gradients/format.ts'
-import { roundsPerStep } from '../../agreement/profile.ts'
 import type { ResolvedSwarm } from '../../settings/swarm-file/resolve-swarm.ts'
 import { copyBytesOf } from './member-vectors.ts'
 
@@ -14,10 +13,7 @@ export function firstGradientBytes(swarm: ResolvedSwarm, { isLast = false } = {}
 /** Whether all further vectors of a step are equal, and cost only their digests. */
 export function sendsOnlyFirstGradient(swarm: ResolvedSwarm): boolean {
   const { protocol, plan, settings, modelKind } = swarm
-  if (!protocol.hasProfiles || plan.policy !== 'synchronous') return false
-
-  const agreesOnGradients = roundsPerStep(plan, plan.rule, plan.modelRule, plan).gradient(1) > 0
   const roundsAlike = modelKind !== 'own' || plan.equalModels === true
   const isGossiped = copyBytesOf(swarm) <= settings.limits.inlineBytes
-  return agreesOnGradients && plan.rule.sameForAll === 'always' && roundsAlike && !isGossiped
+  return protocol.repeatsVectors?.(plan) === true && roundsAlike && !isGossiped
 }

@@ -49,7 +49,7 @@ function isWanted(swarm: ResolvedSwarm, choice: StreamingChoice): boolean {
 function obstacle({ protocol, plan }: ResolvedSwarm, { attack }: StreamingChoice): string | undefined {
   if (!protocol.canStream) return `the protocol ${protocol.text}`
   if (plan.policy === 'reliable') return 'the policy reliable'
-  return attack === undefined || protocol.hasProfiles ? undefined : 'an attack'
+  return attack === undefined || protocol.canStreamAttacks ? undefined : 'an attack'
 }
 
 /** Whether this peer could work block by block, and reuse the memory of its own vectors. An attack may keep those. */

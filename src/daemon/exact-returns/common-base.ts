@@ -9,7 +9,7 @@
 
 import type { PeerId, Step } from '../../messaging/mesh.ts'
 import { pollWitnesses, type Witnesses } from '../../peer/services/witnesses.ts'
-import type { BaseQuestion } from '../../protocols/local-steps/returning/return-service.ts'
+import type { BaseQuestion } from '../../protocols/return-service.ts'
 import type { RecentRounds } from './recent-rounds.ts'
 
 /** The model after this member's last complete round, at the time of each call. */

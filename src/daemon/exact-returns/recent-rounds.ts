@@ -5,7 +5,7 @@ import { maxMembers } from '../../peer/limits/membership.ts'
 import { callTimeoutMs } from '../../peer/limits/requests.ts'
 import type { AttestationAnswer, AttestedInputs } from '../../peer/services/attestations.ts'
 import { otherTrainers, pollWitnesses, type Witnesses } from '../../peer/services/witnesses.ts'
-import type { RoundInputs } from '../../protocols/local-steps/returning/return-service.ts'
+import type { RoundInputs } from '../../protocols/return-service.ts'
 
 type Answers = ReadonlyMap<PeerId, AttestationAnswer>
 

@@ -13,7 +13,7 @@ import {
   newestFirst,
 } from '../../peer/services/claims.ts'
 import { otherTrainers, pollWitnesses, type Witnesses } from '../../peer/services/witnesses.ts'
-import type { ResumedRound } from '../../protocols/local-steps/returning/saved-interfaces.ts'
+import type { ResumedRound } from '../../protocols/round-saver.ts'
 import type { EntryRequest } from '../exact-returns/entry-round.ts'
 import type { SavedStart } from '../saved-rounds/open-resuming.ts'
 import { attestationOf } from './model-digest.ts'

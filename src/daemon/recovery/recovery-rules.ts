@@ -23,7 +23,7 @@
 
 import type { Milliseconds, PeerId, Step } from '../../messaging/mesh.ts'
 import { Quorums } from '../../messaging/quorums.ts'
-import type { ResumableRound } from '../../protocols/local-steps/returning/saved-interfaces.ts'
+import type { ResumableRound } from '../../protocols/round-saver.ts'
 
 /**
  * The default number of steps in a block. At the start of each block, a member saves the number of the block's last

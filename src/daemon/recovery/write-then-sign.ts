@@ -11,7 +11,7 @@
 
 import type { Mesh, Step, Tag } from '../../messaging/mesh.ts'
 import { wrapMesh } from '../../messaging/wrap-mesh.ts'
-import type { MessageStore, NewMessage } from '../../protocols/local-steps/returning/saved-interfaces.ts'
+import type { MessageStore, NewMessage } from '../../protocols/round-saver.ts'
 import { copyBytes } from '../../util/typed-array.ts'
 import type { RecoveryRules } from './recovery-rules.ts'
 

@@ -7,7 +7,7 @@ import { notePauseMs } from '../../peer/limits/notes.ts'
 import { type Note, noteProtocol } from '../../peer/services/member-notes.ts'
 import { shareWithMembers } from '../../peer/services/share-with-members.ts'
 import { canReturn } from '../../protocols/recovery-method.ts'
-import { hasLearnTimetable, hasTimetable } from '../../settings/defences.ts'
+import { hasTimetable } from '../../settings/defences.ts'
 import { isEvaluationRun } from '../../settings/swarm-file/evaluation-run.ts'
 import { pausesInOutage } from '../../settings/swarm-file/pausing.ts'
 import { reasonOf } from '../../util/coded-error.ts'
@@ -45,7 +45,8 @@ export async function openNotes(
   const { identity, options, cleanup, log } = peer
   const { names } = gathered
   const stalled = new Set<PeerId>()
-  const endsIfLeft = hasLearnTimetable(swarm.settings)
+  const { protocol, settings } = swarm
+  const endsIfLeft = protocol.ending?.endsIfLeftBehind && settings.synchrony.timetable && hasTimetable(settings)
   const notes = shareWithMembers(await peer.openHost(), noteProtocol, {
     valueFor: (member): Note => ({
       ...waiting.noteFor(member),

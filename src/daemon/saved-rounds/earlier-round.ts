@@ -1,7 +1,7 @@
 /** Takes up the round that an earlier process has saved (saved-rounds.ts). */
 import type { Mesh, Step, Tag } from '../../messaging/mesh.ts'
 import { formatTag } from '../../messaging/tag.ts'
-import type { ResumedRound } from '../../protocols/local-steps/returning/saved-interfaces.ts'
+import type { ResumedRound } from '../../protocols/round-saver.ts'
 import { logLineOf } from '../../util/log.ts'
 import { stateError } from '../state/errors.ts'
 import type { Reservation } from '../state/reservation.ts'

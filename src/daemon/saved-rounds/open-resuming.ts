@@ -6,7 +6,7 @@ import type {
   MessageStore,
   ResumableRound,
   RoundSaver,
-} from '../../protocols/local-steps/returning/saved-interfaces.ts'
+} from '../../protocols/round-saver.ts'
 import { areModelsEqual } from '../../protocols/traits.ts'
 import type { ResolvedSwarm } from '../../settings/swarm-file/resolve-swarm.ts'
 import type { Lifetime } from '../../util/cleanup.ts'

@@ -17,7 +17,7 @@ import type {
   BegunRound,
   NewMessage,
   RoundSaver,
-} from '../../protocols/local-steps/returning/saved-interfaces.ts'
+} from '../../protocols/round-saver.ts'
 import { updateTags } from '../../protocols/tags.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import type { MissCause } from '../../util/format.ts'

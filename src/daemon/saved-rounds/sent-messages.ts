@@ -2,7 +2,7 @@
 
 import type { Step, Tag } from '../../messaging/mesh.ts'
 import { formatTag } from '../../messaging/tag.ts'
-import type { NewMessage } from '../../protocols/local-steps/returning/saved-interfaces.ts'
+import type { NewMessage } from '../../protocols/round-saver.ts'
 import { type StoredMessage, type StoredRound, writePayload } from './round-file.ts'
 
 export class SentMessages {

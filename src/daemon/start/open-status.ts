@@ -49,6 +49,7 @@ export async function openStatus(
     published: metrics,
     leadMetric: options.best && parseBestMetric(options.best).name,
     names: peer.names,
+    judgesGradients: swarm.protocol.judgesGradients,
     privacy: () => privacy?.status(),
     onEvaluation(result, evaluation) {
       options.onEvaluation?.(result)

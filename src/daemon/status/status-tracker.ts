@@ -43,6 +43,8 @@ export interface StatusSources {
   readonly names?: ReadonlyMap<PeerId, string>
   readonly published?: PublishedMetrics
   readonly leadMetric?: string | undefined
+  /** See `Protocol.judgesGradients`. */
+  readonly judgesGradients?: boolean | undefined
   /** Called after each measurement of the model. */
   readonly onEvaluation?: (result: NonNullable<DaemonStatus['evaluation']>, evaluation: Evaluation) => void
 }
@@ -327,7 +329,7 @@ export class StatusTracker {
         length,
         isShortened: shortened[i],
         mark: marks.get(peer),
-        cosine: this.#facts.swarm.protocol === 'learn' && report.gradient?.rounds === 1 ? cosine : undefined,
+        cosine: this.#sources.judgesGradients && report.gradient?.rounds === 1 ? cosine : undefined,
         size: this.#members.get(peer)?.size ?? 0,
       })),
     )
@@ -469,14 +471,14 @@ export class StatusTracker {
 
   /** Whether an ignored vector says nothing about its sender's data. That is measured only for the gradients of LEARN. */
   #isRoutineDrop(peer: PeerId, step: Step, influence: Influence | undefined): boolean {
-    if (this.#facts.swarm.protocol !== 'learn' || influence === undefined) return false
+    if (!this.#sources.judgesGradients || influence === undefined) return false
     return isDroppedInlier(influence) || this.#isWarmingUp(peer, step)
   }
 
   #isWarmingUp(peer: PeerId, step: Step): boolean {
     const returnedIn = this.#returnedIn.get(peer)
     return (
-      this.#facts.swarm.protocol === 'learn' && returnedIn !== undefined && step < returnedIn + warmUpSteps
+      this.#sources.judgesGradients === true && returnedIn !== undefined && step < returnedIn + warmUpSteps
     )
   }
 

@@ -1,5 +1,4 @@
-import { maxGradientBytes } from '../../agreement/gradients/format.ts'
-import { exchangeTimes, type WaitTimes } from '../../messaging/waiting/wait-times.ts'
+import type { WaitTimes } from '../../messaging/waiting/wait-times.ts'
 import { canLimitRounds, hasTimetable } from '../../settings/defences.ts'
 import type { ResolvedSwarm } from '../../settings/swarm-file/resolve-swarm.ts'
 
@@ -19,11 +18,5 @@ export function timesWithLimit(
   { settings, plan, protocol }: Swarm,
   dimension = plan.dimension,
 ): WaitTimes | undefined {
-  if (!canLimitRounds(settings)) return undefined
-  const { synchrony } = settings
-  const updates = protocol.describeUpdates?.({ ...plan, dimension })
-  if (updates !== undefined) return updates.waitTimes(synchrony)
-
-  const updateBytes = maxGradientBytes({ ...plan, dimension })
-  return exchangeTimes(synchrony, { n: plan.n, updateBytes, modelBytes: 4 * dimension })
+  return canLimitRounds(settings) ? protocol.waitTimes?.(settings.synchrony, { ...plan, dimension }) : undefined
 }

@@ -56,6 +56,7 @@ export const localStepsRow = protocolRow(
       updateBits: bits,
       describeUpdates: (plan) => describeUpdates(plan, bits),
       canStream: true,
+      waitTimes: (settings, plan) => roundTimes(settings, plan, bits),
       recovery: {
         kind: 'catch-up',
         canRejoin: true,
@@ -116,7 +117,6 @@ function describeUpdates(plan: ProtocolPlan, bits: Bits): UpdateDescription {
     decoder: updateDecoder(plan.dimension, format),
     isCompressible: (steps) => choosesCompressibleScales(format, { ...plan, steps }),
     hasLastingErrors: (rounds) => quantisedValues > 0 && rounds > 0 && rounds <= fewRounds,
-    waitTimes: (settings) => roundTimes(settings, plan, bits),
   }
 }
 

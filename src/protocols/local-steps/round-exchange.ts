@@ -1,7 +1,7 @@
 /** How the members of robust local steps exchange their vectors and wait for each other: with commitments or without. */
 import type { AgreementOptions } from '../../agreement/averaging-agreement.ts'
 import type { Milliseconds, Step } from '../../messaging/mesh.ts'
-import type { NewMessage } from './returning/saved-interfaces.ts'
+import type { NewMessage } from '../round-saver.ts'
 
 export type AgreementWay = Pick<AgreementOptions, 'exchange' | 'signal'>
 export type Agree<T> = (way: AgreementWay) => Promise<T>

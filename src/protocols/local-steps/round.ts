@@ -3,7 +3,7 @@ import type { StepReport } from '../../agreement/step-report.ts'
 import type { CatchUpProgress, RoundStart } from './returning/catch-up.ts'
 import type { MissedRounds } from './returning/missed-rounds.ts'
 import type { OwnBase } from './returning/own-base.ts'
-import type { BegunRound } from './returning/saved-interfaces.ts'
+import type { BegunRound } from '../round-saver.ts'
 import {
   approachOthers,
   encodeTraining,

@@ -28,6 +28,7 @@ export function threeMemberTracker(): StatusTracker {
       faults: () => [
         { peer: 'p3', code: 'CODEC_NOT_FINITE', message: 'sent a vector that is not finite', count: 2 },
       ],
+      judgesGradients: true,
       hasSpoilt: (peer, step) => peer === 'p3' && step === 2,
     },
   )

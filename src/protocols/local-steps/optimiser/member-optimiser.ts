@@ -15,13 +15,8 @@ import { trainedNormIn, withTrainedNorm } from '../updates/updates.ts'
 import { constrainedTensorsPass } from './constraint-guard.ts'
 import { distancePass, maxResultNorm } from './gap-guard.ts'
 import { dropLeadPass, type Exemption, nesterovPass, serverAdamPass } from './optimiser-passes.ts'
-import {
-  correctedAdamRate,
-  type NesterovCoefficients,
-  nesterovCoefficients,
-  type OptimisedRounds,
-  roundIn,
-} from './schedule.ts'
+import { correctedAdamRate, type NesterovCoefficients, nesterovCoefficients, roundIn } from './schedule.ts'
+import type { OptimisedRounds } from '../../protocol.ts'
 import { StoredOptimiserState } from './stored-state.ts'
 
 type Options = Pick<

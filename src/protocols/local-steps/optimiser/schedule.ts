@@ -1,13 +1,7 @@
 /** The coefficients of the server optimiser in each round. They need only arithmetic that IEEE 754 defines exactly. */
+import type { OptimisedRounds } from '../../protocol.ts'
 import type { Step } from '../../../messaging/mesh.ts'
 import type { NesterovSettings, ServerAdamSettings } from '../../parse-optimiser.ts'
-
-/** The rounds that the schedule spans. A continued run has a schedule of its own. If there are none, the optimiser rests. */
-export interface OptimisedRounds {
-  /** The step before the first round. */
-  readonly after: Step
-  readonly last: Step
-}
 
 /** Returns the round of `step`, counted from 0. A last round that is taken again has a later step. */
 export const roundIn = ({ after, last }: OptimisedRounds, step: Step): number =>

@@ -4,7 +4,7 @@ import type { Step } from '../../../messaging/mesh.ts'
 import { withChildSignal } from '../../../util/signal.ts'
 import { agreeIfDue, approachOthers, type LocalStepsRun, loadModel } from '../stages.ts'
 import type { MissedRounds } from './missed-rounds.ts'
-import type { ResumedRound } from './saved-interfaces.ts'
+import type { ResumedRound } from '../../round-saver.ts'
 
 export interface RoundStart {
   readonly step: Step

@@ -10,7 +10,7 @@ import type { PeerId, Step } from '../../../messaging/mesh.ts'
 import { withChildSignal } from '../../../util/signal.ts'
 import { agreeIfDue, approachOthers, type LocalStepsRun, loadModel } from '../stages.ts'
 import { updateTags } from '../updates/positions.ts'
-import type { ReturnService, RoundInputs } from './return-service.ts'
+import type { ReturnService, RoundInputs } from '../../return-service.ts'
 
 export class MissedRounds {
   readonly #run: LocalStepsRun

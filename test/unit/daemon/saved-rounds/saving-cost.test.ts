@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { type FileHandle, open } from 'node:fs/promises'
 import { type TestContext, test } from 'node:test'
-import type { BegunRound } from '../../../../src/protocols/local-steps/returning/saved-interfaces.ts'
+import type { BegunRound } from '../../../../src/protocols/round-saver.ts'
 import { begun, openStateDirectory } from './state-directory.ts'
 
 /** The positions take 200 kB and the whole round 250 kB. On a fast disk, a round is saved from 210 ms on. */

@@ -17,7 +17,7 @@ import { signDocument, swarmIdOf } from '../../../../src/peer/membership/swarm-d
 import type { Ledger } from '../../../../src/privacy/ledger.ts'
 import { WithheldRound } from '../../../../src/privacy/withheld-round.ts'
 import { commitTags } from '../../../../src/protocols/local-steps/commitments/commitment-messages.ts'
-import type { BegunRound } from '../../../../src/protocols/local-steps/returning/saved-interfaces.ts'
+import type { BegunRound } from '../../../../src/protocols/round-saver.ts'
 import { updateTags } from '../../../../src/protocols/tags.ts'
 import { formatSwarmDescription } from '../../../../src/settings/swarm-file/swarm-file.ts'
 import { createLog } from '../../../../src/util/log.ts'

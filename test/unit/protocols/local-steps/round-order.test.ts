@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import type { Mesh } from '../../../../src/messaging/mesh.ts'
 import { wrapMesh } from '../../../../src/messaging/wrap-mesh.ts'
 import { wrapLearner } from '../../../../src/model/learner.ts'
-import type { RoundSaver } from '../../../../src/protocols/local-steps/returning/saved-interfaces.ts'
+import type { RoundSaver } from '../../../../src/protocols/round-saver.ts'
 import type { Attacker } from '../protocol-swarm.ts'
 import { runCommitted } from './commitments/committed-swarm.ts'
 

@@ -1,6 +1,6 @@
 /** What local steps need from a daemon, so that a member that was away gets exactly the others' model. */
-import type { ServerOptimiserState } from '../../../agreement/step-report.ts'
-import type { Milliseconds, PeerId, Step } from '../../../messaging/mesh.ts'
+import type { ServerOptimiserState } from '../agreement/step-report.ts'
+import type { Milliseconds, PeerId, Step } from '../messaging/mesh.ts'
 
 /** With these, the updates of a round and the model before it determine the model after it. */
 export interface RoundInputs {

@@ -1,6 +1,6 @@
 /** What local steps and a daemon tell each other, so that a restarted member goes on in the round that it was in. */
-import type { PeerId, Step, Tag } from '../../../messaging/mesh.ts'
-import type { BytesOrFile, ReservedFile } from '../../../util/stored-data.ts'
+import type { PeerId, Step, Tag } from '../messaging/mesh.ts'
+import type { BytesOrFile, ReservedFile } from '../util/stored-data.ts'
 
 /** All that a member knows of a position, apart from its values. */
 export interface PositionFacts {
