@@ -40,8 +40,6 @@ const listSchema = z
 
 export const configValueSchema = z.union([scalarSchema, listSchema])
 
-export const hasConfigList = (config: Config = {}): boolean => Object.values(config).some(Array.isArray)
-
 function isSmallMapping(value: unknown): boolean {
   if (typeof value !== 'object' || value === null) return false
   const isPlain = [null, Object.prototype].includes(Object.getPrototypeOf(value))

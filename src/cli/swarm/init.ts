@@ -56,7 +56,6 @@ import { valueAt, withSettings } from '../../util/settings-table.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
 import { equalWeightsNote, fedAdamNote, optimiserNote } from './check.ts'
-import { learnHint } from './learn-hint.ts'
 import { learnRuleLines } from './learn-rule-lines.ts'
 
 export interface InitFlags {
@@ -212,10 +211,6 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
     )
   const datasets = Array.from({ length: settings.n }, () => dataset).flat()
   const rehearse = medoidCommand('rehearse', '--swarm', file, ...datasets, ...code)
-  if (leavesProtocolOpen(assignments, flags)) {
-    const planUnder = (learn: LearnRule) => newSwarm(withFlagDefaults(assignments, { ...flags, learn }))
-    for (const line of learnHint({ ...flags, file, set }, planUnder)) print(line)
-  }
   if (standing !== 'proven' || missing.length > 0) print(`next         ${medoidCommand('check', file)}`)
   else if (settings.privacy === undefined) {
     // Programs take the command of `up` from the line `next`, so the rehearsal has a label of its own.
@@ -230,15 +225,6 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   }
   if (settings.task.data === 'mnist' && trainer.length === 0)
     print('             with your own script, add --trainer COMMAND; init --script writes a file for that')
-}
-
-/** Whether the swarm has the default protocol only because the founder has asked for nothing else. */
-function leavesProtocolOpen(
-  assignments: readonly string[],
-  { learn, from }: Pick<InitFlags, 'learn' | 'from'>,
-): boolean {
-  const hasChosen = assignments.some((text) => /^(?:agreement|synchrony\.policy|privacy)[.=]/.test(text))
-  return learn === undefined && from === undefined && !hasChosen
 }
 
 /** Returns the unchecked settings from which `newSwarm` has made `swarm`. */

@@ -9,11 +9,8 @@ import type { FinalStatus } from './report.ts'
 const minSkew = 0.2
 
 /** @param trainer the command that starts the script */
-export const balancedLossName = (trainer = ''): string =>
-  clientName('medoid.balanced_loss', startsJavaScript(trainer))
-
-export const labelSkewAdvice = (trainer?: string): string =>
-  `advice: the sites' class frequencies differ, which gives attackers room. Try the balanced loss, ${balancedLossName(trainer)}: docs/guides/scripts.md#unequal-class-frequencies`
+export const labelSkewAdvice = (trainer = ''): string =>
+  `advice: the sites' class frequencies differ, which gives attackers room. Try the balanced loss, ${clientName('medoid.balanced_loss', startsJavaScript(trainer))}: docs/guides/scripts.md#unequal-class-frequencies`
 
 /** A script reports no counts if it uses the balanced loss. A private swarm would refuse that loss. */
 export function needsBalancedLoss(endings: readonly Pick<FinalStatus, 'labelCounts' | 'privacy'>[]): boolean {

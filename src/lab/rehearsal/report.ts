@@ -25,8 +25,6 @@ export interface RehearsalReport {
   readonly failure: DaemonReport['failure'] | null
   /** True if the sites' class frequencies differ, and their script could use the balanced loss. Otherwise absent. */
   readonly suggestsBalancedLoss?: boolean
-  /** True if attackers could move the statistics of BatchNorm in the final model. Otherwise absent. */
-  readonly suggestsFrozenBatchNorm?: boolean
   /** The results of all honest members' cases together. Absent without class scores, and in a private swarm. */
   readonly pooledScores?: readonly PooledScores[] | undefined
   /** Each site's gain, and the pooled results of the personalised models and the reference. Absent without a baseline. */

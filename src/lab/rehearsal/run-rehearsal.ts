@@ -35,9 +35,7 @@ import { commandError } from '../../util/command-errors.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
 import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
 import type { Screen } from '../../util/terminal/terminal.ts'
-import { batchNormAdvice, needsFrozenBatchNorm } from './batch-norm.ts'
 import { findReference, withComparedModels } from './compared-models.ts'
-import { dominantSiteAdvice } from './dominant-site.ts'
 import { glossaryLines, learnGlossary } from './glossary.ts'
 import { describeRules } from './idle-values.ts'
 import { labelSkewAdvice, needsBalancedLoss } from './label-skew.ts'
@@ -175,10 +173,7 @@ export async function runRehearsal(
       ...(await reportOf(rehearsal, { ...ended, members, kept, hasBackdoor })),
       ...scores.pooled,
     }
-    const claims = endings.find(({ attack }) => attack === undefined)?.members ?? []
-    const advice = trainer === undefined ? [] : dominantSiteAdvice(report.swarm.f, report.peers, claims)
-    if (report.suggestsBalancedLoss) advice.push(labelSkewAdvice(trainer))
-    if (report.suggestsFrozenBatchNorm) advice.push(batchNormAdvice(trainer))
+    const advice = report.suggestsBalancedLoss ? [labelSkewAdvice(trainer)] : []
     const [founder] = members
     if (kind === 'rehearsal' && founder !== undefined)
       advice.push(...roundLimitAdvice([await readMeasuredRun(founder.data, endings)]))
@@ -387,7 +382,6 @@ async function reportOf(
     spread: hasDiverged ? null : await modelSpread(honest.flatMap(({ modelPath }) => modelPath ?? [])),
     failure,
     ...(needsBalancedLoss(honest) && { suggestsBalancedLoss: true }),
-    ...(needsFrozenBatchNorm(f, honest) && { suggestsFrozenBatchNorm: true }),
     peers,
   }
 }

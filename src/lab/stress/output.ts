@@ -2,7 +2,6 @@
 import { drawBars, scaleFor } from '../../results/plots/charts.ts'
 import { printable } from '../../util/coded-error.ts'
 import { fitColumns } from '../../util/fit-columns.ts'
-import { batchNormAdvice } from '../rehearsal/batch-norm.ts'
 import { labelSkewAdvice } from '../rehearsal/label-skew.ts'
 import { isMisbehaviour, isSameCase, type Method, methods } from './cases.ts'
 import type { StressRun } from './report.ts'
@@ -56,7 +55,6 @@ export function summaryLines(summary: Summary, runs: readonly StressRun[], train
     ...oddSiteLines(summary, runs, trainer !== undefined),
     ...describeStrongestAttack(summary.strongestAttack),
     ...(runs[0]?.suggestsBalancedLoss ? [labelSkewAdvice(trainer)] : []),
-    ...(runs[0]?.suggestsFrozenBatchNorm ? [batchNormAdvice(trainer)] : []),
     ...methodNotes(summary, runs),
     caution,
   ]

@@ -37,7 +37,6 @@ const runSchema = z.object({
   isLate: z.boolean().optional(),
   /** As in the report of a rehearsal. */
   suggestsBalancedLoss: z.boolean().optional(),
-  suggestsFrozenBatchNorm: z.boolean().optional(),
   /** The sites that were honest in this run. */
   sites: z.array(siteSchema),
 })

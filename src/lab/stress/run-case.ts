@@ -85,11 +85,11 @@ async function measure(
 ): Promise<
   Pick<
     StressRun,
-    'outcome' | 'notes' | 'sites' | 'gradient' | 'isLate' | 'suggestsBalancedLoss' | 'suggestsFrozenBatchNorm'
+    'outcome' | 'notes' | 'sites' | 'gradient' | 'isLate' | 'suggestsBalancedLoss'
   >
 > {
   try {
-    const { failure, peers, suggestsBalancedLoss, suggestsFrozenBatchNorm } = await runRehearsal(
+    const { failure, peers, suggestsBalancedLoss } = await runRehearsal(
       rehearsal,
       context,
     )
@@ -106,7 +106,6 @@ async function measure(
       gradient,
       ...(misses && { isLate: true }),
       ...(suggestsBalancedLoss && { suggestsBalancedLoss }),
-      ...(suggestsFrozenBatchNorm && { suggestsFrozenBatchNorm }),
       sites: peers.flatMap((peer, i) => (peer.honest ? resultOf(peer, siteAt(i, rehearsal.leftOut)) : [])),
     }
   } catch (error) {
