@@ -32,7 +32,7 @@ const explainedAt: Readonly<Record<string, string>> = {
 }
 
 /** Settings of scenarios whose description has other words, but the same meaning as in a swarm file. */
-const sameInScenarios = ['n', 'f', 'model', 'lookupTables', 'agreement.rule', 'training.scriptMomentum']
+const sameInScenarios = ['model', 'agreement.rule']
 
 const isWithin = ({ path }: SettingRow, section: string) => path === section || path.startsWith(`${section}.`)
 const isSetByMedoid = (row: SettingRow) => setByMedoid.some((section) => isWithin(row, section))

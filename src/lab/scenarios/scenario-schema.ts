@@ -2,18 +2,13 @@
  * Defines the settings of one simulated run. Settings that also exist in swarm files have the same meaning here.
  * Checks, error messages and docs/reference/SETTINGS.md are derived from these definitions.
  */
+
 import * as z from 'zod'
 import type { AgreementRule } from '../../agreement/rule.ts'
 import type { Attack } from '../../attack/parse-attack.ts'
-import { dataSettings } from '../../data/data-settings.ts'
 import { backendNames } from '../../model/learner-options.ts'
-import { agreementSchema, synchronySchema } from '../../settings/agreement.ts'
-import { configSetting } from '../../settings/config.ts'
-import { editionSetting } from '../../settings/edition.ts'
-import { lookupTablesSchema } from '../../settings/lookup-tables.ts'
-import { aboutPrivacy, privacySettings } from '../../settings/privacy.ts'
+import { sharedSettings } from '../../settings/shared-settings.ts'
 import { alphaSetting, evaluationSchema, modelSetting } from '../../settings/task.ts'
-import { trainingSettings } from '../../settings/training.ts'
 import {
   choiceSetting,
   describeAllowed,
@@ -31,6 +26,15 @@ import {
  */
 const maxMembers = 4096
 const day = 24 * 60 * 60 * 1000
+
+// With the default deadline and the default network, no honest member is late.
+const { edition, n, f, seed, data, config, ...sections } = sharedSettings({
+  maxMembers,
+  n: 7,
+  f: 2,
+  late: 0,
+  deadlineMs: 1000,
+})
 
 /** Whether a value has all `keys` of the type T. */
 function hasKeys<T>(value: unknown, ...keys: readonly (keyof T & string)[]): value is T {
@@ -91,26 +95,11 @@ const task = z
  * The same `agreement` settings as in a swarm file. In addition, a scenario written in TypeScript may give a rule as an
  * object instead of a name.
  */
-const agreement = agreementSchema
+const agreement = sections.agreement
+  .unwrap()
   .extend({
     rule: setting('The rule that aggregates gradients.', aRule('arc>caf').default('arc>caf')),
     modelRule: setting('The rule that aggregates models.', aRule('trmean').default('trmean')),
-  })
-  .prefault({})
-
-/**
- * The settings for how members wait for each other. With the default deadline and the default simulated network, no
- * honest member is late.
- */
-const synchrony = synchronySchema({ maxMembers, late: 0, deadlineMs: 1000 }).prefault({})
-
-const training = trainingSettings
-  .unwrap()
-  .extend({
-    scriptMomentum: setting(
-      'Replaces momentum if the members train with a script. It is 0 unless the scenario or its swarm file sets either.',
-      numberSetting(0, 0.9999).optional(),
-    ),
   })
   .prefault({})
 
@@ -213,15 +202,9 @@ export const armSchema = z.strictObject({
     'The name of the arm in tables and charts. If it is empty, the arm is named after the settings in which arms differ.',
     textSetting('up to 80 characters', /^.{0,80}$/).default(''),
   ),
-  edition: editionSetting,
-  n: setting(
-    'The number of members that train. Servers, if the protocol has any, are additional.',
-    wholeSetting(1, maxMembers).default(7),
-  ),
-  f: setting(
-    'The declared maximum number of attackers among the n members. The rules assume this bound.',
-    wholeSetting(0, maxMembers - 1).default(2),
-  ),
+  edition,
+  n,
+  f,
   byzantine: setting(
     'The actual number of attackers among the n members. They have the last positions. f: the declared maximum.',
     describeAllowed(
@@ -252,12 +235,9 @@ export const armSchema = z.strictObject({
     'The attacks, one per attacker, separated by commas. The remaining attackers use the last one. none: nobody attacks, whatever byzantine is.',
     anAttack.default('none'),
   ),
-  seed: setting(
-    'The seed of all random choices. With a list, every arm runs once per seed.',
-    wholeSetting(0, 4_294_967_295).default(1),
-  ),
+  seed: setting('The seed of all random choices. With a list, every arm runs once per seed.', seed.clone()),
   task: setting('The data and how they are divided.', task),
-  data: setting('The format of a sample, if task.data is a path or task.datasets is set.', dataSettings),
+  data: setting('The format of a sample, if task.data is a path or task.datasets is set.', data.clone()),
   model: setting(
     modelSetting.about,
     textSetting('an ONNX file or a built-in model', modelSetting.pattern).default(modelSetting.default),
@@ -268,16 +248,10 @@ export const armSchema = z.strictObject({
   ),
   config: setting(
     'Values for the script, such as {lr: 0.1}. A list is a sweep, so write a value that is itself a list as [[64, 32]].',
-    configSetting.clone(),
+    config.clone(),
   ),
-  training: setting('How to train.', training),
-  privacy: setting(aboutPrivacy, privacySettings.optional()),
+  ...sections,
   agreement: setting('The protocol and its aggregation rules.', agreement),
-  lookupTables: setting(
-    'The embedding tables, in which the clamp is relaxed. auto: the embeddings of the model. A list of names adds to them.',
-    lookupTablesSchema.optional(),
-  ),
-  synchrony: setting('How long members wait for each other.', synchrony),
   network: setting('The simulated network. Each pair of members has one link in each direction.', network),
   workMs: setting(
     'Virtual time per computation, in milliseconds. A round of LEARN has four: computing the gradient, applying it, reading the model, and loading the agreed model.',

@@ -5,7 +5,6 @@
  */
 
 import * as z from 'zod'
-import { dataSettings } from '../../data/data-settings.ts'
 import { sharedFactsSchema } from '../../model/trainer/stated-facts.ts'
 import { maxMembers } from '../../peer/limits/membership.ts'
 import { nameRule, nameSchema } from '../../peer/membership/names.ts'
@@ -15,23 +14,25 @@ import { lazy } from '../../util/lazy.ts'
 import {
   choiceSetting,
   describeAllowed,
-  numberSetting,
   rowsOf,
   type SettingRow,
   setting,
   textSetting,
   wholeSetting,
 } from '../../util/settings-table.ts'
-import { agreementSchema, synchronySchema } from '../agreement.ts'
-import { configSetting } from '../config.ts'
 import type { DefaultsKey } from '../defaults/with-defaults.ts'
-import { editionSetting } from '../edition.ts'
-import { lookupTablesSchema } from '../lookup-tables.ts'
-import { aboutPrivacy, privacySettings } from '../privacy.ts'
+import { sharedSettings } from '../shared-settings.ts'
 import { alphaSetting, evaluationSchema, modelSetting } from '../task.ts'
-import { trainingSettings } from '../training.ts'
 
 const day = 24 * 60 * 60 * 1000
+
+const { edition, n, f, seed, data, config, ...sections } = sharedSettings({
+  maxMembers,
+  n: 4,
+  f: 1,
+  late: 'f',
+  deadlineMs: 'auto',
+})
 
 const task = z
   .strictObject({
@@ -201,26 +202,22 @@ const studyRun = z
 /** Only an evaluation in a study has 0 rounds, and no user writes its settings. */
 export const allowedSteps = 'a whole number from 1 to 100000000'
 
-const training = trainingSettings
+const training = sections.training
   .unwrap()
   .extend({
     steps: setting(
       'The number of training rounds.',
       describeAllowed(allowedSteps, z.int().min(0).max(100_000_000)).default(400),
     ),
-    scriptMomentum: setting(
-      'Replaces momentum for members that train with --trainer. Their scripts have optimisers of their own, so 0 is best unless a round is a single batch. The default is 0, unless you set momentum, which then applies.',
-      numberSetting(0, 0.9999).optional(),
-    ),
   })
   .prefault({})
 
-// To add a setting, give it bounds and a description here, or in src/settings if scenarios have it too.
+// To add a setting, give it bounds and a description here, or in settings/shared-settings.ts if scenarios have it too.
 // - It must be optional. Settings are part of the swarm's id, so a default here would change that of every stored swarm.
 //   Choose its value for new swarms in settings/defaults or swarm-defaults.ts.
 // - If it has an effect only together with other settings, say so in settings/effects.ts.
 export const swarmSchema = z.strictObject({
-  edition: editionSetting,
+  edition,
   name: setting(
     'The display name of the swarm.',
     textSetting(
@@ -228,20 +225,11 @@ export const swarmSchema = z.strictObject({
       /^[A-Za-z0-9][A-Za-z0-9.-]{0,63}$/,
     ).default('swarm'),
   ),
-  n: setting(
-    "Members that train, the founder included if it trains. The protocol's servers, if it has any, are added to them. Training starts when all members have joined, or after membership.waitForAbsentMs.",
-    wholeSetting(1, maxMembers).default(4),
-  ),
-  f: setting(
-    'How many of the n members may attack or be absent at most. From ten members on, the default is a fifth of n. The protocol says how many of its servers may.',
-    wholeSetting(0, maxMembers - 1).default(1),
-  ),
-  seed: setting(
-    'The random seed for the initial model, the data partitions and the batches. All members use the same seed. A script reads it from medoid.seed(), in Python medoid.seed. It never seeds the noise or the sampling of a private swarm.',
-    wholeSetting(0, 4_294_967_295).default(1),
-  ),
+  n,
+  f,
+  seed,
   task: setting('The data.', task),
-  data: setting('The format of a sample, if task.data is own.', dataSettings.clone()),
+  data,
   model: setting(
     `${modelSetting.about} A path is relative to this file. A number is for members that bring their own learner (--trainer, runDaemon): the number of its parameters.`,
     describeAllowed(
@@ -266,19 +254,10 @@ export const swarmSchema = z.strictObject({
     scriptModel,
   ),
   continues: setting('The finished run that this one continues. Only medoid up --rounds sets it.', continues),
-  config: configSetting,
+  config,
   studyRun: setting('The place of this run in a study. Only medoid study up sets it.', studyRun),
+  ...sections,
   training: setting('The training.', training),
-  privacy: setting(aboutPrivacy, privacySettings.optional()),
-  agreement: setting('How members agree on gradients and models.', agreementSchema.prefault({})),
-  lookupTables: setting(
-    "The embedding tables. The clamp is relaxed for them, so that the swarm learns rows that few members use. auto: the embeddings of the founder's model. A list of names adds to them. If there are any, the founder's medoid up signs their positions in the model.",
-    lookupTablesSchema.optional(),
-  ),
-  synchrony: setting(
-    'How long members wait for each other.',
-    synchronySchema({ maxMembers, late: 'f', deadlineMs: 'auto' }).prefault({}),
-  ),
   membership: setting('Who may join.', membership),
   evaluation: setting('How often the model is evaluated.', evaluationSchema(0).prefault({})),
   saveEverySteps: setting(
