@@ -223,6 +223,10 @@ test('every folder of src is in the table', () => {
   )
 })
 
+test('src has at most 18 folders', () => {
+  assert.ok(Object.keys(mayImport).length <= 18, 'put the new subject into one of the existing folders')
+})
+
 test('every local import names a file that exists', () => {
   const missing = imports.filter(isLocal).filter((item) => !files.includes(resolved(item)))
   assert.deepEqual(
@@ -242,6 +246,33 @@ test('a folder imports only the folders that the table allows', () => {
     broken.map(({ file, target }) => `${file} imports ${target}`),
     [],
   )
+})
+
+/** Lists the imports of files that match `imported`, from files that do not match `allowed`. Types count too. */
+const importsFromOutside = (imported: RegExp, allowed: RegExp) =>
+  imports
+    .filter((item) => isLocal(item) && imported.test(resolved(item)) && !allowed.test(item.file))
+    .map(({ file, target }) => `${file} imports ${target}`)
+
+test('nothing imports the command line, not even an entry point of the package', () => {
+  assert.deepEqual(importsFromOutside(/^src\/cli[./]/, /^src\/cli[./]/), [], 'move the logic out of src/cli')
+})
+
+test('only the command line and medoid/lab import the lab', () => {
+  assert.deepEqual(importsFromOutside(/^src\/lab\//, /^src\/(?:lab|cli)[./]/), [])
+})
+
+test('daemons and studies know a protocol only by its row', () => {
+  const remedy = 'add a field to `Protocol` in src/protocols/protocol.ts, and set it in the rows'
+  const ofOneProtocol = /^src\/(?:protocols\/(?:local-steps\/|papers\/|learn-row|timed-learn)|agreement\/learn\.ts)/
+  assert.deepEqual(importsFromOutside(ofOneProtocol, /^(?!src\/(?:daemon|study)\/)/), [], remedy)
+
+  const asksForProtocol =
+    /\bhasProfiles\b|\bprotocolName\(|\bprotocol(?:\.text)?(?: [!=]== '|\.startsWith\()|'local-steps'/
+  const asking = files.filter(
+    (file) => /^src\/(?:daemon|study)\//.test(file) && asksForProtocol.test(readFileSync(join(root, file), 'utf8')),
+  )
+  assert.deepEqual(asking, [], remedy)
 })
 
 test('a subfolder imports only the subfolders below it', () => {
@@ -303,18 +334,31 @@ test('time and chance come from the mesh and from seeds wherever a proof or a re
   assert.deepEqual(broken, [])
 })
 
-test('no files import each other in a circle, types included', () => {
-  const edges = new Map<string, string[]>()
-  for (const item of imports.filter(isLocal))
-    edges.set(item.file, [...(edges.get(item.file) ?? []), resolved(item)])
+function assertNoCycle(edges: ReadonlyMap<string, readonly string[]>): void {
   const done = new Set<string>()
   const walk = (file: string, path: readonly string[]): void => {
-    assert.ok(!path.includes(file), `a circle: ${[...path, file].join(' -> ')}`)
+    assert.ok(!path.includes(file), `a cycle: ${[...path, file].join(' -> ')}`)
     if (done.has(file)) return
     for (const next of edges.get(file) ?? []) walk(next, [...path, file])
     done.add(file)
   }
-  for (const file of files) walk(file, [])
+  for (const file of edges.keys()) walk(file, [])
+}
+
+test('no files import each other in a cycle, types included', () => {
+  const byFile = Map.groupBy(imports.filter(isLocal), ({ file }) => file)
+  assertNoCycle(new Map([...byFile].map(([file, items]) => [file, items.map(resolved)])))
+})
+
+test('no modules of the Python client import each other in a cycle, late imports and types included', () => {
+  const folder = join(root, 'python/medoid')
+  const importsIn = (file: string) =>
+    [...readFileSync(join(folder, file), 'utf8').matchAll(/^\s*from \.(\w*) import (\([^)]*\)|.*)/gm)]
+      .flatMap(([, module, names = '']) => module || (names.match(/\w+/g) ?? []))
+      .map((module) => `${module}.py`)
+  const edges = new Map(globSync('*.py', { cwd: folder }).map((file) => [file, importsIn(file)]))
+  assert.ok(edges.get('_swarm.py')?.includes('_exchange.py'))
+  assertNoCycle(edges)
 })
 
 test('no two files export the same name, so that a search for a name finds one thing', () => {
