@@ -34,7 +34,6 @@ export function findingsOf(trace: Trace, { isSilent, isScript, liar }: Condition
     const published = { checks: inboxes[by], publishCheck: (check: object) => tell(by, check) }
     const tracker = new StatusTracker({ peer, swarm } as RunFacts, {
       ...{ addresses: () => [], bytes: () => ({ bytesIn: 0, bytesOut: 0 }), faults: () => [] },
-      judgesGradients: swarm.protocol === 'learn',
       published: published as unknown as PublishedMetrics,
     })
     tracker.setMembers(peers.map((peer) => ({ peer, role: 'peer' })))

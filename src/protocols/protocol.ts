@@ -21,9 +21,9 @@ import type { Layout } from '../model/flatten.ts'
 import type { Learner } from '../model/learner.ts'
 import type { ParameterInputs, ParameterSet, ParameterValues } from '../util/parameter.ts'
 import type { StoredBytes, Vector } from '../util/stored-data.ts'
+import type { ServerOptimiser } from './parse-optimiser.ts'
 import type { ReturnService } from './return-service.ts'
 import type { ResumedRound, RoundSaver } from './round-saver.ts'
-import type { ServerOptimiser } from './parse-optimiser.ts'
 
 /** The settings of a swarm that determine a protocol's guarantee, messages and costs. */
 export interface ProtocolPlan extends AgreementPlan {

@@ -46,7 +46,8 @@ export async function openNotes(
   const { names } = gathered
   const stalled = new Set<PeerId>()
   const { protocol, settings } = swarm
-  const endsIfLeft = protocol.ending?.endsIfLeftBehind && settings.synchrony.timetable && hasTimetable(settings)
+  const endsIfLeft =
+    protocol.ending?.endsIfLeftBehind && settings.synchrony.timetable && hasTimetable(settings)
   const notes = shareWithMembers(await peer.openHost(), noteProtocol, {
     valueFor: (member): Note => ({
       ...waiting.noteFor(member),

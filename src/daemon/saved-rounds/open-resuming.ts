@@ -2,11 +2,7 @@
 
 import type { Step } from '../../messaging/mesh.ts'
 import type { Witnesses } from '../../peer/services/witnesses.ts'
-import type {
-  MessageStore,
-  ResumableRound,
-  RoundSaver,
-} from '../../protocols/round-saver.ts'
+import type { MessageStore, ResumableRound, RoundSaver } from '../../protocols/round-saver.ts'
 import { areModelsEqual } from '../../protocols/traits.ts'
 import type { ResolvedSwarm } from '../../settings/swarm-file/resolve-swarm.ts'
 import type { Lifetime } from '../../util/cleanup.ts'

@@ -13,11 +13,7 @@
 import type { Clock, Milliseconds, Step, Tag } from '../../messaging/mesh.ts'
 import { matchesTag } from '../../messaging/tag.ts'
 import type { WithheldRound } from '../../privacy/withheld-round.ts'
-import type {
-  BegunRound,
-  NewMessage,
-  RoundSaver,
-} from '../../protocols/round-saver.ts'
+import type { BegunRound, NewMessage, RoundSaver } from '../../protocols/round-saver.ts'
 import { updateTags } from '../../protocols/tags.ts'
 import { reasonOf } from '../../util/coded-error.ts'
 import type { MissCause } from '../../util/format.ts'

@@ -18,5 +18,7 @@ export function timesWithLimit(
   { settings, plan, protocol }: Swarm,
   dimension = plan.dimension,
 ): WaitTimes | undefined {
-  return canLimitRounds(settings) ? protocol.waitTimes?.(settings.synchrony, { ...plan, dimension }) : undefined
+  return canLimitRounds(settings)
+    ? protocol.waitTimes?.(settings.synchrony, { ...plan, dimension })
+    : undefined
 }

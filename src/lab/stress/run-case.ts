@@ -82,17 +82,9 @@ export async function runStressCase(
 async function measure(
   rehearsal: Rehearsal,
   context: RehearsalContext,
-): Promise<
-  Pick<
-    StressRun,
-    'outcome' | 'notes' | 'sites' | 'gradient' | 'isLate' | 'suggestsBalancedLoss'
-  >
-> {
+): Promise<Pick<StressRun, 'outcome' | 'notes' | 'sites' | 'gradient' | 'isLate' | 'suggestsBalancedLoss'>> {
   try {
-    const { failure, peers, suggestsBalancedLoss } = await runRehearsal(
-      rehearsal,
-      context,
-    )
+    const { failure, peers, suggestsBalancedLoss } = await runRehearsal(rehearsal, context)
     const [attack = ''] = rehearsal.attacks
     const attacker = peers.find(({ honest }) => !honest)
     const gradient = gradientUsed(attack, attacker)

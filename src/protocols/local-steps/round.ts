@@ -1,9 +1,9 @@
 /** One round of the default protocol, in its order: train, save, commit, reveal, combine. */
 import type { StepReport } from '../../agreement/step-report.ts'
+import type { BegunRound } from '../round-saver.ts'
 import type { CatchUpProgress, RoundStart } from './returning/catch-up.ts'
 import type { MissedRounds } from './returning/missed-rounds.ts'
 import type { OwnBase } from './returning/own-base.ts'
-import type { BegunRound } from '../round-saver.ts'
 import {
   approachOthers,
   encodeTraining,

@@ -1,7 +1,8 @@
 /** The coefficients of the server optimiser in each round. They need only arithmetic that IEEE 754 defines exactly. */
-import type { OptimisedRounds } from '../../protocol.ts'
+
 import type { Step } from '../../../messaging/mesh.ts'
 import type { NesterovSettings, ServerAdamSettings } from '../../parse-optimiser.ts'
+import type { OptimisedRounds } from '../../protocol.ts'
 
 /** Returns the round of `step`, counted from 0. A last round that is taken again has a later step. */
 export const roundIn = ({ after, last }: OptimisedRounds, step: Step): number =>

@@ -2,9 +2,9 @@
 
 import type { Step } from '../../../messaging/mesh.ts'
 import { withChildSignal } from '../../../util/signal.ts'
+import type { ResumedRound } from '../../round-saver.ts'
 import { agreeIfDue, approachOthers, type LocalStepsRun, loadModel } from '../stages.ts'
 import type { MissedRounds } from './missed-rounds.ts'
-import type { ResumedRound } from '../../round-saver.ts'
 
 export interface RoundStart {
   readonly step: Step

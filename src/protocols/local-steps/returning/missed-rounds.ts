@@ -8,9 +8,9 @@
 import { waitingCallback } from '../../../agreement/step-report.ts'
 import type { PeerId, Step } from '../../../messaging/mesh.ts'
 import { withChildSignal } from '../../../util/signal.ts'
+import type { ReturnService, RoundInputs } from '../../return-service.ts'
 import { agreeIfDue, approachOthers, type LocalStepsRun, loadModel } from '../stages.ts'
 import { updateTags } from '../updates/positions.ts'
-import type { ReturnService, RoundInputs } from '../../return-service.ts'
 
 export class MissedRounds {
   readonly #run: LocalStepsRun

@@ -17,7 +17,12 @@ function swarmWith(rule: string, f: number, sizes?: number[], run: Partial<Findi
   const { swarm, standing } = threeMemberTracker().status()
   const tracker = new StatusTracker(
     { peer: 'p1', swarm: { ...swarm, n: 5, f, rule, steps: 100 }, standing, outsideProof: false },
-    { addresses: () => [], bytes: () => ({ bytesIn: 0, bytesOut: 0 }), faults: () => [], judgesGradients: true },
+    {
+      addresses: () => [],
+      bytes: () => ({ bytesIn: 0, bytesOut: 0 }),
+      faults: () => [],
+      judgesGradients: true,
+    },
   )
   tracker.setMembers(peers.map((peer) => ({ peer, role: 'peer' })))
   tracker.findings.begin({ judgesUpdates: true, ...run })
