@@ -264,13 +264,15 @@ test('only the command line and medoid/lab import the lab', () => {
 
 test('daemons and studies know a protocol only by its row', () => {
   const remedy = 'add a field to `Protocol` in src/protocols/protocol.ts, and set it in the rows'
-  const ofOneProtocol = /^src\/(?:protocols\/(?:local-steps\/|papers\/|learn-row|timed-learn)|agreement\/learn\.ts)/
+  const ofOneProtocol =
+    /^src\/(?:protocols\/(?:local-steps\/|papers\/|learn-row|timed-learn)|agreement\/learn\.ts)/
   assert.deepEqual(importsFromOutside(ofOneProtocol, /^(?!src\/(?:daemon|study)\/)/), [], remedy)
 
   const asksForProtocol =
     /\bhasProfiles\b|\bprotocolName\(|\bprotocol(?:\.text)?(?: [!=]== '|\.startsWith\()|'local-steps'/
   const asking = files.filter(
-    (file) => /^src\/(?:daemon|study)\//.test(file) && asksForProtocol.test(readFileSync(join(root, file), 'utf8')),
+    (file) =>
+      /^src\/(?:daemon|study)\//.test(file) && asksForProtocol.test(readFileSync(join(root, file), 'utf8')),
   )
   assert.deepEqual(asking, [], remedy)
 })

@@ -1,6 +1,8 @@
 /** `medoid doctor`: checks whether this machine can run a peer, and says what to change. */
 
 import { baseCost, predictCost } from '../../daemon/cost/predict-cost.ts'
+import { withRunToContinue } from '../../daemon/launch/continue-run.ts'
+import { readNetwork } from '../../daemon/launch/network-options.ts'
 import { withKindOfData } from '../../daemon/learner/founder-data.ts'
 import { admitsOnlyLocalPeers, onlyLocalPeers } from '../../daemon/start/interfaces.ts'
 import { readMachine } from '../../daemon/start/machine.ts'
@@ -14,8 +16,6 @@ import { isCodedError } from '../../util/coded-error.ts'
 import { makeTemporaryDirectory } from '../../util/temporary-directory.ts'
 import { type ExitCode, exitCodes } from '../../util/terminal/exit-codes.ts'
 import { existingParent } from '../../util/write-file.ts'
-import { withRunToContinue } from '../swarm/continue-run.ts'
-import { readNetwork } from '../swarm/network-options.ts'
 import {
   checkClock,
   checkDataset,

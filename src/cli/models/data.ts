@@ -41,9 +41,9 @@ export async function data(
   const isolated = !draft && known !== undefined && isolatesRecords(known)
   const checked = await checkData(settings, path, { isThorough: true, isolated })
   if (draft && checked.findings.every(({ level }) => level !== 'error'))
-    return print(await (await import('./draft-facts.ts')).draftFacts(settings, path))
+    return print(await (await import('../../data/draft-facts.ts')).draftFacts(settings, path))
   const report = known
-    ? await (await import('./try-data.ts')).withModelTried(
+    ? await (await import('../../daemon/launch/try-data.ts')).withModelTried(
         { ...known, settings: { ...known.settings, data: settings } },
         checked,
       )

@@ -5,6 +5,7 @@ import { availableParallelism } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import { ownOnnxName } from '../../daemon/baseline/personalised-model.ts'
 import { isOwnModelStale } from '../../daemon/baseline/stored-personalised-model.ts'
+import { needsCalibration } from '../../daemon/history/needs-calibration.ts'
 import { checkStateFormat } from '../../daemon/state/format.ts'
 import type { DataSettings } from '../../data/data-settings.ts'
 import { decodeSampleFormat } from '../../data/decode-facts.ts'
@@ -29,7 +30,6 @@ import { openModel } from '../../model/training/open-model.ts'
 import { Predictor } from '../../model/use/predictions.ts'
 import { commandError } from '../../util/command-errors.ts'
 import { changeSettings } from './data.ts'
-import { needsCalibration } from './needs-calibration.ts'
 
 export interface TrainedFlags {
   /** An ONNX file, or the state directory of a peer. */

@@ -3,6 +3,7 @@
 import { existsSync, realpathSync, statSync } from 'node:fs'
 import { realpath } from 'node:fs/promises'
 import { resolve } from 'node:path'
+import type { NetworkFlags } from '../../daemon/launch/network-options.ts'
 import { requireBudget, requireEpsilon } from '../../daemon/start/privacy-choices.ts'
 import { maxThreads } from '../../gar/threads/aggregator.ts'
 import { readJoinAddresses } from '../../peer/network/given-addresses.ts'
@@ -19,7 +20,6 @@ import { sha256, toHex } from '../../util/digest.ts'
 import type { LogFormat } from '../../util/log.ts'
 import { splitWords } from '../../util/split-words.ts'
 import { applyDeviceFlags } from '../shared/devices.ts'
-import type { NetworkFlags } from '../swarm/network-options.ts'
 
 export interface StudyUpFlags extends Omit<NetworkFlags, 'upnp'> {
   readonly file: string

@@ -1,6 +1,7 @@
 /** `medoid study up`: accepts a study, and supervises this site's runs until it is stopped. */
 
 import { resolve } from 'node:path'
+import { type NetworkSettings, readNetwork } from '../../daemon/launch/network-options.ts'
 import { findPackageTools } from '../../daemon/project/package-tools.ts'
 import { findExposure } from '../../daemon/state/exposed-secret.ts'
 import { ignoreStateSecrets } from '../../daemon/state/ignore-files.ts'
@@ -30,7 +31,6 @@ import { formatBytes } from '../../util/format.ts'
 import { logLineOf } from '../../util/log.ts'
 import { LossyOutput, Screen } from '../../util/terminal/terminal.ts'
 import { openPeerOutput } from '../shared/peer-output.ts'
-import { type NetworkSettings, readNetwork } from '../swarm/network-options.ts'
 import {
   checkFounderFlags,
   checkLedger,

@@ -13,12 +13,25 @@ import {
 } from '../../daemon/launch/choose-state-directory.ts'
 import { addOwnResults, finishScript } from '../../daemon/launch/conclude-peer.ts'
 import {
+  type ContinueFlags,
+  keepCurvesAfterMissedRun,
+  readNextOrigin,
+  withRunToContinue,
+} from '../../daemon/launch/continue-run.ts'
+import { choosesInterfaces, type NetworkFlags, readNetwork } from '../../daemon/launch/network-options.ts'
+import {
   checkPersonalise,
   joinWarnings,
   type PrivacyFlags,
   readMetricOption,
 } from '../../daemon/launch/origin-options.ts'
 import { PeerScript } from '../../daemon/launch/peer-script.ts'
+import {
+  recallFlags,
+  recallInterfaces,
+  rememberFlags,
+  rememberWithdrawal,
+} from '../../daemon/launch/remembered-flags.ts'
 import { warnOfKeptFiles } from '../../daemon/launch/replaced-files.ts'
 import { chooseDirectory } from '../../daemon/launch/script-directory.ts'
 import { takeOverMember } from '../../daemon/launch/take-over.ts'
@@ -48,14 +61,6 @@ import { type Log, type LogFormat, type LogLevel, logLineOf } from '../../util/l
 import { LossyOutput, type LossyStream, Screen } from '../../util/terminal/terminal.ts'
 import { conclusionLines } from '../shared/peer-lines.ts'
 import { openPeerOutput, type PeerOutput } from '../shared/peer-output.ts'
-import {
-  type ContinueFlags,
-  keepCurvesAfterMissedRun,
-  readNextOrigin,
-  withRunToContinue,
-} from './continue-run.ts'
-import { choosesInterfaces, type NetworkFlags, readNetwork } from './network-options.ts'
-import { recallFlags, recallInterfaces, rememberFlags, rememberWithdrawal } from './remembered-flags.ts'
 import { repeatedRunLines } from './repeated-run.ts'
 import { PeerWatch } from './up-watch.ts'
 

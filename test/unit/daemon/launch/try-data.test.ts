@@ -4,8 +4,8 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { data } from '../../../../src/cli/models/data.ts'
+import { arrayFolder, layerFile, newFolder } from '../../cli/trained-models.ts'
 import { normals } from '../../model/helpers.ts'
-import { arrayFolder, layerFile, newFolder } from '../trained-models.ts'
 
 async function checked(model: string, labels: number[], settings = {}) {
   const n = labels.length

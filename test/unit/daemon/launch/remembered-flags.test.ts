@@ -4,8 +4,8 @@ import { rm, truncate, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { withRememberedFlags } from '../../../../src/cli/doctor/start.ts'
-import { rememberFlags } from '../../../../src/cli/swarm/remembered-flags.ts'
 import type { UpFlags } from '../../../../src/cli/swarm/up.ts'
+import { rememberFlags } from '../../../../src/daemon/launch/remembered-flags.ts'
 import { keyPath } from '../../../../src/daemon/state/key-place.ts'
 import { lostOptionsWarning } from '../../../../src/daemon/state/require-options.ts'
 import { readRunState } from '../../../../src/daemon/state/run-state.ts'
@@ -17,7 +17,7 @@ import { signDocument, swarmIdOf } from '../../../../src/peer/membership/swarm-d
 import { formatSwarmDescription, readSwarmFile } from '../../../../src/settings/swarm-file/swarm-file.ts'
 import { silentLog } from '../../../../src/util/log.ts'
 import { restoreDirectory } from '../../../releases/releases.ts'
-import { dryUp, noFlags, temporaryFolder } from './dry-up.ts'
+import { dryUp, noFlags, temporaryFolder } from '../../cli/swarm/dry-up.ts'
 
 const home = process.cwd()
 const loopback = ['/ip4/127.0.0.1/tcp/4001']

@@ -1,13 +1,13 @@
 /** For `medoid data --draft`: drafts the facts that a private swarm's file must state about the data. */
 import { isDeepStrictEqual } from 'node:util'
 import { Document, isMap, isSeq } from 'yaml'
-import { type DataSettings, dataSettings, groupColumn, predictsClass } from '../../data/data-settings.ts'
-import { openWithExactColumns } from '../../data/exact-columns.ts'
-import { inQuotes } from '../../data/findings.ts'
-import { commonValues } from '../../data/kinds/common-values.ts'
-import { openLocalData } from '../../data/open-data.ts'
-import { type Moments, sortTerms } from '../../data/shared-facts.ts'
-import { defaultMinCount } from '../../util/default-min-count.ts'
+import { defaultMinCount } from '../util/default-min-count.ts'
+import { type DataSettings, dataSettings, groupColumn, predictsClass } from './data-settings.ts'
+import { openWithExactColumns } from './exact-columns.ts'
+import { inQuotes } from './findings.ts'
+import { commonValues } from './kinds/common-values.ts'
+import { openLocalData } from './open-data.ts'
+import { type Moments, sortTerms } from './shared-facts.ts'
 
 /** A rarer value could point to a person, and a private model could not learn it anyway. */
 const leastRecords = defaultMinCount
