@@ -105,7 +105,7 @@ test("a script's accuracy decides, with an interval only if it is a share of cou
     ],
   )
   const [titles, row] = verdictLines(new Map([['A', of(0, null, null)]]))
-  assert.deepEqual([titles, row], ['member  dice together  dice alone', 'A     0.5000         0.2500'])
+  assert.deepEqual([titles, row], ['member  dice together  dice alone', 'A       0.5000         0.2500'])
 })
 
 test('held-out training samples share no group and no token with the others', async () => {

@@ -28,7 +28,7 @@ test("each script's output stays in one piece, and a warning appears once for ea
     'member 1 | epoch 1',
     'member 2 | Traceback',
     'member 2 | KeyError',
-    'members 1, 2: warning: MESH_BAD: sent nonsense peer=peer 2',
+    'members 1, 2: warning: MESH_BAD: sent nonsense peer=member 2',
   ])
   assert.match(lines[4] ?? '', /^member 1: error: the disk is full\P{C}*$/u)
   first.warn('sent nonsense', { code: 'MESH_BAD', peer: b.peer })
@@ -43,7 +43,7 @@ test('a fault is shown once, whoever sees it later and however often', () => {
   first.warn('sent two messages', { ...fault, times: 3 })
   second.warn('sent two messages', fault)
   second.warn('sent two messages', { ...fault, peer: a.peer })
-  assert.deepEqual(logs.takeLines(), ['member 2: warning: MESH_EQUIVOCATION: sent two messages peer=peer 1'])
+  assert.deepEqual(logs.takeLines(), ['member 2: warning: MESH_EQUIVOCATION: sent two messages peer=member 1'])
 })
 
 test('failures of a script count until it trains again, also if they are alike', () => {

@@ -258,8 +258,8 @@ test('beside a staged attack, the fault of an honest member and other trouble wi
   warn('CODEC_NOT_FINITE', 'p1')
   warn('PULL_STALLED', 'p2')
   assert.deepEqual(logs.takeLines(), [
-    'member 1: warning: CODEC_NOT_FINITE: text peer=peer 1',
-    'member 1: warning: PULL_STALLED: text peer=peer 2',
+    'member 1: warning: CODEC_NOT_FINITE: text peer=member 1',
+    'member 1: warning: PULL_STALLED: text peer=member 2',
   ])
 })
 

@@ -27,7 +27,7 @@ test('only counted results of one step are pooled, and only metrics that all of 
   ]
   const { table = [], sentences } = resultsTable(sites, { step: 9 }) ?? {}
   assert.deepEqual(table.map(String), [
-    'member,step,samples,auroc,constructor',
+    'member,round,samples,auroc,constructor',
     'a,9,10,0.5,1',
     'b,9,30,0.9,-',
     'behind,8,99,0,-',
