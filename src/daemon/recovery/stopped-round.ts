@@ -23,7 +23,7 @@ import {
 import { stateError } from '../state/errors.ts'
 import type { SavedState } from './recovery-rules.ts'
 import type { ReservedSteps } from './reserved-steps.ts'
-import { isConstant } from './write-then-sign.ts'
+import { hasConstantPayload } from './write-then-sign.ts'
 
 interface StoppedRoundOptions {
   readonly data: string
@@ -62,14 +62,14 @@ export class StoppedRound {
     this.#options = options
     this.mesh = wrapMesh(options.mesh, {
       publish: async (tag, bytes, how) => {
-        if (isConstant(tag)) return options.mesh.publish(tag, bytes, how)
+        if (hasConstantPayload(tag)) return options.mesh.publish(tag, bytes, how)
         if (this.#isStopped) return
         const message = this.#list(tag, how)
         await this.#removeFile()
         await options.mesh.publish(tag, message.bytes ?? bytes, how)
       },
       offer: (tag, payload) => {
-        if (isConstant(tag)) return options.mesh.offer(tag, payload)
+        if (hasConstantPayload(tag)) return options.mesh.offer(tag, payload)
         if (this.#isStopped) return
         this.#unlistedStep = Math.max(this.#unlistedStep, tag.step)
         // The next `publish` reports a failure.

@@ -31,7 +31,7 @@ export function publishReserved(
   let recorded = Promise.resolve()
   return writeThenSign(mesh, saved, async (tag) => {
     const { step } = tag
-    if (isConstant(tag)) return true
+    if (hasConstantPayload(tag)) return true
     if (!rules.mayPublish(step)) return false
     const floor = rules.reserve(step)
     if (floor !== undefined) recorded = recorded.then(() => record(floor))
@@ -82,7 +82,7 @@ function writeThenSign(
   return wrapMesh(mesh, {
     async publish(tag, bytes, options) {
       if (saved?.isResent(tag)) return
-      if (saved && !isConstant(tag)) await storeWithOffers({ tag, bytes, isOffer: false })
+      if (saved && !hasConstantPayload(tag)) await storeWithOffers({ tag, bytes, isOffer: false })
       if (await reserve(tag)) await mesh.publish(tag, bytes, options)
     },
     offer(tag, payload) {
@@ -98,4 +98,4 @@ function writeThenSign(
 }
 
 /** Whether messages with this tag always have the same content. Sending them again after a restart is safe. */
-export const isConstant = ({ step, phase }: Tag): boolean => step === 0 || phase === 'done'
+export const hasConstantPayload = ({ step, phase }: Tag): boolean => step === 0 || phase === 'done'
