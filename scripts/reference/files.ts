@@ -61,16 +61,30 @@ export function stateFileList(): string {
   return `${described}\n\nThese files are [medoid's own bookkeeping](${source}): ${bookkeeping.map(code).join(', ')}.`
 }
 
+/** Users never handle these files of a study. */
+const studyBookkeeping = [
+  'site.json',
+  'status.json',
+  'open-votes.json',
+  'vote.json',
+  'queue.paused',
+  'study.lock',
+  'queue.lock',
+  'runs/007/cancel',
+]
+
 export function studyFileList(): string {
   const paths: Record<string, Readonly<Record<string, string>>> = {
     studyPaths: studyPaths('.'),
     runPaths: runPaths('.', 7),
   }
-  return definitions(
-    Object.entries(paths).flatMap(([owner, pathByName]) =>
-      memberComments('src/study/study-directory.ts', owner).map(
-        ({ name, summary }) => [code(`${pathByName[name]}`.replaceAll(sep, '/')), summary] as const,
-      ),
-    ),
+  const files = Object.entries(paths).flatMap(([owner, pathByName]) =>
+    memberComments('src/study/study-directory.ts', owner).map(({ name, summary }) => ({
+      path: `${pathByName[name]}`.replaceAll(sep, '/'),
+      summary,
+    })),
   )
+  const described = files.filter(({ path }) => !studyBookkeeping.includes(path))
+  const list = definitions(described.map(({ path, summary }) => [code(path), summary]))
+  return `${list}\n\nThese files are bookkeeping: ${studyBookkeeping.map(code).join(', ')}.`
 }

@@ -13,7 +13,6 @@ const sections: Readonly<Record<string, Readonly<Record<string, readonly string[
       'maxRosterChanges',
       'maxOpenVotes',
     ],
-    'src/peer/limits/network.ts': ['maxAddresses', 'maxKnownAddresses', 'maxInvitedAddresses'],
     'src/peer/limits/notes.ts': ['maxPatienceMs', 'maxMetricNames'],
     'src/results/scores/score-report.ts': ['maxScoredClasses'],
     'src/settings/swarm-file/swarm-schema.ts': ['maxModelBytes'],

@@ -19,11 +19,10 @@ const protocolsOf = Map.groupBy(Object.keys(protocolTable), (name) => protocolTa
 
 const headings = ['Try it', 'Assumptions', 'Guarantee', 'Cost', 'Known weaknesses', 'Changes from', 'Source']
 
-const exampleForm = `Each example under "Try it" must consist of these three commands:
+const exampleForm = `Each example under "Try it" must consist of these two commands:
   medoid init swarm.yaml --set agreement.protocol=NAME (more --set options may follow)
-  medoid check swarm.yaml
   medoid up --swarm swarm.yaml
-If nothing is proven for the swarm, both check and up must end with --outside-proof. Otherwise neither may.`
+If nothing is proven for the swarm, up must end with --outside-proof. Otherwise it must not.`
 
 for (const [name, protocols] of protocolsOf) {
   const path = protocolPagePath(name)
@@ -52,18 +51,17 @@ for (const [name, protocols] of protocolsOf) {
     const { text } = section(page, 'Try it')
     const commands = shellCommands({ ...page, text }).map((command) => command.replace(/^npx /, ''))
     const started = new Set<string>()
-    for (let i = 0; i < commands.length; i += 3) {
-      const [initCommand = '', checkCommand = '', upCommand = ''] = commands.slice(i)
+    for (let i = 0; i < commands.length; i += 2) {
+      const [initCommand = '', upCommand = ''] = commands.slice(i)
       const directory = await mkdtemp(join(tmpdir(), 'medoid-page-'))
       t.after(() => rm(directory, { recursive: true }))
       const file = join(directory, 'swarm.yaml')
-      const outsideProof = checkCommand.endsWith(' --outside-proof')
+      const outsideProof = upCommand.endsWith(' --outside-proof')
       const flag = outsideProof ? ' --outside-proof' : ''
-      const example = [initCommand, checkCommand, upCommand].join('\n  ')
+      const example = [initCommand, upCommand].join('\n  ')
       const problem = (what: string) => `${path}: ${what}:\n  ${example}\n${exampleForm}`
       const wrongForm = problem('this example has the wrong form')
       assert.match(initCommand, /^medoid init swarm\.yaml --(?:set|learn) /, wrongForm)
-      assert.equal(checkCommand, `medoid check swarm.yaml${flag}`, wrongForm)
       assert.equal(upCommand, `medoid up --swarm swarm.yaml${flag}`, wrongForm)
 
       const learn = learnRules.find((rule) => initCommand.includes(` --learn ${rule}`))

@@ -1,6 +1,5 @@
 /** Every case of test/fixtures/vectors, compared with the results of published implementations. */
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { createRuleRunner, type RuleRunnerOptions } from '../../../../src/lab/conformance/rule-runner.ts'
@@ -79,15 +78,36 @@ test('46 informational cases and 24 known disagreements are skipped', () => {
   assert.deepEqual([count('informational'), count(undefined)], [46, 24])
 })
 
-test('the number of cases matches the README', () => {
-  const readme = readFileSync(
-    new URL('../../../fixtures/vectors/README.md', import.meta.url),
-    'utf8',
-  ).replaceAll('\n', ' ')
-  const [, list = '', total] = /Cases in each file: (.+?)\. Together (\d+)\./.exec(readme) ?? []
-  const counted = list.split(', ').map((entry) => entry.split(' '))
-  assert.ok(counted.length > 20)
-  for (const [file, count] of counted)
-    assert.equal(results.filter((one) => one.file === `${file}.json`).length, Number(count), file)
-  assert.equal(results.length, Number(total))
+test('no case of a file is lost', () => {
+  const counts = {
+    aksel: 152,
+    'alie-z': 1,
+    arc: 83,
+    attacks: 277,
+    average: 9,
+    bucketing: 6,
+    bulyan: 58,
+    caf: 7,
+    centeredclipping: 72,
+    cge: 76,
+    clipping: 34,
+    disagreements: 24,
+    geomed: 92,
+    krum: 214,
+    mda: 81,
+    meamed: 120,
+    median: 68,
+    monna: 77,
+    multikrum: 268,
+    mva: 7,
+    nnm: 83,
+    nonfinite: 36,
+    phocas: 76,
+    pipelines: 92,
+    smea: 12,
+    trmean: 85,
+  }
+  for (const [file, count] of Object.entries(counts))
+    assert.equal(results.filter((one) => one.file === `${file}.json`).length, count, file)
+  assert.equal(results.length, 2110)
 })
