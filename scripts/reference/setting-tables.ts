@@ -26,6 +26,8 @@ const plainSections = [
 /** Settings that another page explains further. */
 const explainedAt: Readonly<Record<string, string>> = {
   'agreement.commitReveal': 'src/protocols/local-steps/README.md',
+  'agreement.boundedTraffic': 'src/agreement/README.md#bytes-under-attack',
+  'synchrony.roundLimitMs': 'docs/guides/outages.md#agree-on-a-limit',
   'agreement.profile': 'src/agreement/README.md',
   'membership.sizes': 'src/gar/README.md#lenient',
   lookupTables: 'src/gar/README.md#embedding-tables',

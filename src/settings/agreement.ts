@@ -35,7 +35,7 @@ export const agreementSchema = z.strictObject({
     textSetting('a protocol, such as learn or draco:code=cyclic', /^.{1,256}$/).default('learn'),
   ),
   profile: setting(
-    "How many exchanges LEARN makes in a round. practical: one for gradients and one for models. proven: as many as LEARN's theorem requires. garfield: 1 + ceil(log2 t) for gradients in round t and one for models, as in the code of LEARN's authors. single: one for gradients and none for models, outside the proof.",
+    'How many exchanges LEARN makes in a round. practical has one for gradients and one for models.',
     choiceSetting(...profiles).default('practical'),
   ),
   halvings: setting(
@@ -70,11 +70,11 @@ export const agreementSchema = z.strictObject({
     describeAllowed('1, 4, 8 or 32', z.literal([1, 4, 8, 32])).optional(),
   ),
   equalModels: setting(
-    "For LEARN with scripts: whether all members round their next model alike. Equal models need no download. Otherwise each keeps its script's last bits, as a swarm of one always does.",
+    'For LEARN with scripts: whether all members round their next model alike. Equal models need no download.',
     describeAllowed('true or false', z.boolean()).optional(),
   ),
   boundedTraffic: setting(
-    'For LEARN with f > 0 and the policy synchronous: whether members limit the bytes that an attacker can cost them. They refuse a gradient with more bits than honest members send, download no model that cannot change the result, and leave out a proven equivocator for up to limits.window further rounds.',
+    'For LEARN with f > 0 and the policy synchronous: whether members limit the bytes that an attacker can cost them.',
     describeAllowed('true or false', z.boolean()).optional(),
   ),
   tableLeeway: setting(
@@ -90,11 +90,11 @@ export const agreementSchema = z.strictObject({
     describeAllowed('auto, true or false', z.union([z.literal('auto'), z.boolean()])).optional(),
   ),
   commitReveal: setting(
-    'For local-steps: whether members commit to their updates before any is revealed. An attacker then cannot fit its update to the honest ones of the same round. A round takes one more round trip. It needs the policy synchronous, and has no effect with f = 0. auto: true wherever that is possible.',
+    'For local-steps: whether members commit to their updates before any is revealed. It needs the policy synchronous, and has no effect with f = 0. auto: true wherever that is possible.',
     describeAllowed('auto, true or false', z.union([z.literal('auto'), z.boolean()])).optional(),
   ),
   serverOptimiser: setting(
-    "For local-steps: how every member turns the rule's result into the next model. none: it is applied as it is. nesterov:momentum=0.3,decay=0.3: Nesterov momentum, and a step that falls during the last 30% of the rounds. adam:rate=0.01,beta1=0.9,beta2=0.99,epsilon=0.001: FedAdam, under which one attacker can raise a round's traffic to three whole models for each exchange and member. auto: nesterov, but none with f = 0, under other protocols and for a Flower app.",
+    "For local-steps: how every member turns the rule's result into the next model. none: it is applied as it is. nesterov:momentum=0.3,decay=0.3: Nesterov momentum, and a step that falls during the last 30% of the rounds. adam:rate=0.01,beta1=0.9,beta2=0.99,epsilon=0.001: FedAdam, under which one attacker can multiply the traffic. auto: nesterov, but none with f = 0, under other protocols and for a Flower app.",
     textSetting('auto, none, nesterov or adam, such as nesterov:momentum=0.5', /^.{1,256}$/).optional(),
   ),
 })
@@ -112,7 +112,7 @@ export interface SynchronyDefaults {
 export function synchronySchema({ maxMembers, late, deadlineMs }: SynchronyDefaults) {
   return z.strictObject({
     policy: setting(
-      'How long a member waits for the vectors of an exchange. synchronous: for all members, until the deadline. quorum: for the first n - f vectors. reliable: without a deadline, by reliable broadcast and n - f witnesses. With reliable, n >= 3f+1 suffices however late messages are, but each exchange takes three more message delays.',
+      'How long a member waits for the vectors of an exchange. synchronous: for all members, until the deadline. quorum: for the first n - f vectors. reliable: without a deadline, by reliable broadcast and n - f witnesses. That takes three more message delays.',
       choiceSetting('synchronous', 'quorum', 'reliable').default('synchronous'),
     ),
     late: setting(
@@ -123,7 +123,7 @@ export function synchronySchema({ maxMembers, late, deadlineMs }: SynchronyDefau
       ).default(late),
     ),
     deadlineMs: setting(
-      'How long members wait for missing ones, in milliseconds (docs/guides/outages.md). With commitments, or under LEARN with timetable or roundLimitMs, it is the time for one exchange of vectors; without roundLimitMs, a member may also train this much longer than the others. auto derives the time from minMbitPerSecond. In other swarms, it counts from the start of an exchange, and must cover the lag between members. Against attackers it must be four times the time to compute once and send twice. auto then follows the pace of the swarm: a member may take about four times as long as the others, and a worker one and a half times. A script with more samples gets more time. Protocols under which a member cannot return (liubei, two-server, btard, allreduce, the profile single) wait 10 s.',
+      'How long members wait for missing ones (docs/guides/outages.md). With commitments, or under LEARN with timetable or roundLimitMs, it is the time for one exchange of vectors, which auto derives from minMbitPerSecond. In other swarms, it must cover the lag between members, and against attackers be four times the time to compute once and send twice. auto then follows the pace of the swarm, or is 10 s if the protocol lets no member return.',
       describeAllowed(
         `auto or a whole number from 10 to ${day}`,
         z.union([z.literal('auto'), z.int().min(10).max(day)]),
@@ -138,11 +138,11 @@ export function synchronySchema({ maxMembers, late, deadlineMs }: SynchronyDefau
       describeAllowed('true or false', z.boolean()).optional(),
     ),
     timetable: setting(
-      'For LEARN with f > 0 and the policy synchronous: whether rounds wait by the rules of the default protocol, also without roundLimitMs (docs/guides/outages.md). The others then wait for a restarted member while it loads, and a member that has missed the end of the run exits with an error.',
+      'For LEARN with f > 0 and the policy synchronous: whether rounds wait by the rules of the default protocol, also without roundLimitMs (docs/guides/outages.md).',
       describeAllowed('true or false', z.boolean()).optional(),
     ),
     roundLimitMs: setting(
-      'For f > 0, with commitments or under LEARN with the policy synchronous: how long a member may train in one round, in milliseconds. Choose more than twice the time of the slowest site. Nobody waits for the limit if all members answer, but an attacker can use it up in every round. Without it, the limit follows the training time: see waitForSlow.',
+      'For f > 0, with commitments or under LEARN with the policy synchronous: how long a member may train in one round, in milliseconds. Without it, the limit follows the training time: see waitForSlow.',
       durationSetting(roundLimitRange.minMs, roundLimitRange.maxMs).optional(),
     ),
     minMbitPerSecond: setting(

@@ -32,7 +32,7 @@ export function sharedSettings(defaults: SharedDefaults) {
   return {
     edition: editionSetting,
     n: setting(
-      "Members that train, the founder included if it trains. The protocol's servers, if it has any, are added to them. Training starts when all members have joined, or after membership.waitForAbsentMs.",
+      "Members that train, the founder included if it trains. The protocol's servers, if it has any, are added to them.",
       wholeSetting(1, maxMembers).default(n),
     ),
     f: setting(
@@ -40,7 +40,7 @@ export function sharedSettings(defaults: SharedDefaults) {
       wholeSetting(0, maxMembers - 1).default(f),
     ),
     seed: setting(
-      'The random seed for the initial model, the data partitions and the batches. All members use the same seed. A script reads it from medoid.seed(), in Python medoid.seed. It never seeds the noise or the sampling of a private swarm.',
+      'The random seed for the initial model, the data partitions and the batches. All members use the same seed. It never seeds the noise or the sampling of a private swarm.',
       wholeSetting(0, 4_294_967_295).default(1),
     ),
     data: setting('The format of a sample, if task.data is own.', dataSettings.clone()),
@@ -49,7 +49,7 @@ export function sharedSettings(defaults: SharedDefaults) {
     privacy: setting(aboutPrivacy, privacySettings.optional()),
     agreement: setting('How members agree on gradients and models.', agreementSchema.prefault({})),
     lookupTables: setting(
-      "The embedding tables. The clamp is relaxed for them, so that the swarm learns rows that few members use. auto: the embeddings of the founder's model. A list of names adds to them. If there are any, the founder's medoid up signs their positions in the model.",
+      "The embedding tables. The clamp is relaxed for them, so that the swarm learns rows that few members use. auto: the embeddings of the founder's model. A list of names adds to them.",
       lookupTablesSchema.optional(),
     ),
     synchrony: setting('How long members wait for each other.', synchronySchema(defaults).prefault({})),

@@ -90,7 +90,7 @@ export const trainingSettings = stepSettings
       numberSetting(0, 1000).optional(),
     ),
     softMask: setting(
-      'For balanced batches: the cross-entropy lowers the logits of the classes that a member lacks by this much. The member then resists an attacker that confuses its classes with those. 0 means no mask: the logits stay as they are. Where it is absent, as under the published protocols, the cross-entropy leaves those classes out.',
+      'For balanced batches: the cross-entropy lowers the logits of the classes that a member lacks by this much. 0 means no mask. Where it is absent, as under the published protocols, the cross-entropy leaves those classes out.',
       numberSetting(0, 100).optional(),
     ),
     optimiser: setting('How the aggregated gradient updates the model.', optimiser),

@@ -262,7 +262,7 @@ export const armSchema = z.strictObject({
     describeAllowed('a list of { members, workMs }', z.array(slow).max(1000)).default([]),
   ),
   crashes: setting(
-    'Honest members that crash at atMs. Positions count from 0. Under learn and local-steps, they can restart at backAtMs, but lose their state. Real daemons can restart under more protocols (docs/guides/outages.md).',
+    'Honest members that crash at atMs. Positions count from 0. Under learn and local-steps, they can restart at backAtMs, but lose their state.',
     describeAllowed('a list of { members, atMs, backAtMs }', z.array(crash).max(1000)).default([]),
   ),
   evaluation: setting('When and how models are evaluated.', evaluation),
