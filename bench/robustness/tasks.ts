@@ -149,6 +149,7 @@ export const tasks: Readonly<Record<string, Task>> = {
   movielens: new ScriptTask({ module: 'ratings', folder: 'movielens', n: 5, f: 1, rounds: 20 }),
   ...withBothLosses('words', { module: 'embeddings', folder: 'banking', n: 5, f: 1, rounds: 20 }),
   ...withBothLosses('bert', { module: 'pretrained', folder: 'banking', n: 7, f: 2, rounds: 12 }),
+  'least-squares': new ScriptTask({ module: 'least_squares', folder: 'banking', n: 5, f: 1, rounds: 10 }),
   letters,
   ...batchNormTasks,
   ...kindsOfModels,

@@ -14,6 +14,18 @@ def log_sum_exp(logits: numpy.ndarray) -> numpy.ndarray:
     return numpy.logaddexp.reduce(logits, axis=1, keepdims=True)
 
 
+def objective_of(logits: numpy.ndarray, labels: numpy.ndarray, objective: str) -> tuple[numpy.ndarray, numpy.ndarray]:
+    """Returns each text's objective, and its slopes along the logits."""
+    is_label = numpy.eye(words.INTENTS, dtype=bool)[labels]
+    rivals = numpy.where(is_label, -numpy.inf, logits) if objective == "margin" else logits
+    total = log_sum_exp(rivals)
+    values, slopes = total - logits[is_label][:, None], numpy.exp(rivals - total) - is_label
+    if objective == "margin":
+        values = (1 + numpy.tanh(values / TEMPERATURE / 2)) / 2
+        slopes *= values * (1 - values) / TEMPERATURE
+    return values, slopes
+
+
 class Task(NumpySites):
     site_class = words.Task
 
@@ -28,14 +40,7 @@ class Task(NumpySites):
         self, site: words.Task, rows: numpy.ndarray, objective: str, into: dict[str, numpy.ndarray]
     ) -> float:
         hidden, head = site.hidden(rows), site.model["head"]
-        logits = hidden @ head
-        is_label = numpy.eye(words.INTENTS, dtype=bool)[site.y[rows]]
-        rivals = numpy.where(is_label, -numpy.inf, logits) if objective == "margin" else logits
-        total = log_sum_exp(rivals)
-        values, slopes = total - logits[is_label][:, None], numpy.exp(rivals - total) - is_label
-        if objective == "margin":
-            values = (1 + numpy.tanh(values / TEMPERATURE / 2)) / 2
-            slopes *= values * (1 - values) / TEMPERATURE
+        values, slopes = objective_of(hidden @ head, site.y[rows], objective)
         text, token = site.x[rows].nonzero()
         by_token = site.weights[rows[text], token, None] * (slopes @ head.T)[text]
         add_rows(into["words"], site.x[rows[text], token], by_token)
