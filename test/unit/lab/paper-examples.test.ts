@@ -104,10 +104,9 @@ const claims: Readonly<Record<string, Claim>> = {
 test('every experiment in the table of papers is tested here, and has its command and its results', () => {
   const listed = matchesOf(index.slice(index.indexOf('## By paper')), /\]\((\S+\.ts)\) \|/g)
   assert.deepEqual(listed, Object.keys(claims))
-  const headings = matchesOf(index, /^### (.+)/gm)
   for (const file of listed) {
     assert.ok(read(file).includes(`npx node examples/${file}`), file)
-    assert.ok(headings.includes(file.replace('.ts', '')), file)
+    assert.match(read(file), /^ \* Results?: /m, file)
   }
 })
 
