@@ -37,7 +37,7 @@ const explainedAt: Readonly<Record<string, string>> = {
 const sameInScenarios = ['model', 'agreement.rule']
 
 const isWithin = ({ path }: SettingRow, section: string) => path === section || path.startsWith(`${section}.`)
-const isSetByMedoid = (row: SettingRow) => setByMedoid.some((section) => isWithin(row, section))
+export const isSetByMedoid = (row: SettingRow) => setByMedoid.some((section) => isWithin(row, section))
 const isInformative = ({ path }: SettingRow) => !plainSections.includes(path)
 const valueText = (value: unknown) => (typeof value === 'string' && value ? value : JSON.stringify(value))
 

@@ -5,6 +5,7 @@ import { existsSync, globSync, readFileSync } from 'node:fs'
 import { dirname, join, normalize } from 'node:path'
 import { test } from 'node:test'
 import { headingOf } from '../../scripts/reference/commands.ts'
+import { isSetByMedoid } from '../../scripts/reference/setting-tables.ts'
 import { renewedPages } from '../../scripts/settings.ts'
 import { readUsage } from '../../scripts/usage.ts'
 import { parseAttack, splitAttacks } from '../../src/attack/parse-attack.ts'
@@ -111,7 +112,7 @@ test('the reference is up to date, and lists every setting, command and option',
         assert.match(sectionOf(home), new RegExp(`^\\| \`${name}[ \`]`, 'm'), `${command.name} ${name}`)
   }
   const settings = inlineCode(pageOf('docs/reference/SETTINGS.md')).map((one) => one.split('=', 1).join())
-  for (const { path } of settingRows().filter(({ allowed }) => allowed !== undefined)) {
+  for (const { path } of settingRows().filter((row) => row.allowed !== undefined && !isSetByMedoid(row))) {
     const [section = '', ...field] = path.split('.')
     assert.ok(
       settings.includes(path) || [section, field.join('.')].every((one) => settings.includes(one)),
