@@ -38,7 +38,7 @@ def use_of_buffer(owner: nn.Module, key: str, value: torch.Tensor, root: nn.Modu
     # Sums and averages start at 0 or 1.
     if _STATISTIC.search(key) or tensor.is_filled_with(0) or tensor.is_filled_with(1):
         return Use.EXCHANGED
-    # Both starts of a script must list the same tensors, whether these hold placeholders or statistics.
+    # Common statistics can look like a mask, and their values must not decide which tensors a script lists.
     if may_hold_statistics(value.numel()):
         return Use.EXCHANGED
     return Use.CONSTANT if is_named_as_computed(key) or _is_mask(value) else Use.EXCHANGED

@@ -6,7 +6,7 @@ import os
 
 
 def is_outside_swarm() -> bool:
-    """True in the runs of `doctor`, `check`, the verdict, the own model and with placeholders. False without medoid."""
+    """True in the runs of `doctor`, `check`, the verdict and the own model. False without medoid."""
     return (os.environ.get("MEDOID_PHASE") or "swarm") != "swarm" or "MEDOID_COPY" in os.environ
 
 

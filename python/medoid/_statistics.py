@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import atexit
 import contextlib
 import json
 import math
 import os
 import socket
+import sys
 from pathlib import Path
 from typing import Any, Iterator, NamedTuple, NoReturn, Sequence
 
@@ -15,7 +15,7 @@ from ._environment import phase, say, some_of, warn
 from ._machines import from_rank_0, is_remote
 from ._model import is_instance
 from ._statistics_watch import note_returned_statistics
-from ._write_guard import guard_placeholders
+from ._write_guard import guard_trial
 
 #: medoid refuses more columns and longer names.
 _MAX_COLUMNS, _MAX_NAME_LENGTH = 10_000, 256
@@ -33,8 +33,8 @@ class Statistics(NamedTuple):
 
     #: The median of the members' means.
     mean: list[float]
-    #: The standard deviation within and between members, or 1 if that is 0. It is 1e29 if the column has one value at
-    #: all members, and 1e30 if too few report it. Such a column then has no influence.
+    #: The standard deviation within and between members, or 1 if that is 0. It is 1e29 if a column before the last
+    #: has one value at all members, and 1e30 if too few report it. Such a column then has no influence.
     std: list[float]
 
     def scaler(self, columns: Sequence[str] | None = None) -> Any:
@@ -62,10 +62,9 @@ _was_called = False
 def common_statistics(features: Any, columns: Sequence[str] | None = None) -> Statistics:
     """Returns means and standard deviations that are equal at all members. Call it once, before `join`.
 
-    Until the members have agreed, the call ends the script, and medoid starts it again. A start in a temporary copy
-    gets means of 0 and deviations of 1, and never trains. Without medoid, the result describes `features`, so a
-    program that predicts must call `load_statistics` instead. To scale a target too, pass it as a further column. A
-    private swarm refuses the call.
+    Until the members have agreed, the call ends the script, and medoid starts it again. Without medoid and in
+    `doctor`, the result describes `features`, so a program that predicts must call `load_statistics` instead. To scale
+    a target too, pass it as the last column. A private swarm refuses the call.
 
     features: this member's training samples, one in each row: an array, a tensor, a DataFrame or a list of lists.
         NaN and None count as missing. The other members learn the mean and the deviation of each column
@@ -86,26 +85,26 @@ def common_statistics(features: Any, columns: Sequence[str] | None = None) -> St
         raise RuntimeError("common_statistics needs medoid 0.5.0 or later, and its variable MEDOID_STATISTICS.")
     _own.update(columns=names, mean=own.mean, std=own.std, count=counts)
     if source == "unknown":
-        _ask_for_statistics()
-    if source == "pending":
-        guard_placeholders()
         if constant := [name for name, deviation in zip(names, own.std) if deviation == 0]:
             say(f"These columns are empty or constant at this member: {some_of(constant)}.")
-        atexit.register(_warn_unless_joined)
-        return Statistics([0.0] * len(names), [1.0] * len(names))
+        _ask_for_statistics()
     common = json.loads(from_rank_0("statistics", Path(source).read_bytes))
     if common["columns"] != names:
         raise ValueError(f"The columns have changed during the run. Pass those that {source} lists, in that order.")
     statistics = Statistics([float(one) for one in common["mean"]], [float(one) for one in common["std"]])
-    # `doctor` returns this member's own values, which say nothing about the swarm's.
-    return statistics if phase == "doctor" else _noted(statistics)
+    if phase != "doctor":
+        return _noted(statistics)
+    guard_trial(lambda: _has_joined)
+    return statistics
 
 
 def _ask_for_statistics() -> NoReturn:
     """Waits until medoid kills the script. No handler of the script may run, because it could go on without them."""
+    is_flower_app = f"{__package__}._flower_arrays" in sys.modules
+    request = {"kind": "wants-statistics", "statistics": _own, "expectsFedAvg": is_flower_app}
     with contextlib.suppress(OSError), socket.socket(socket.AF_UNIX) as connection:
         connection.connect(os.environ["MEDOID_SOCKET"])
-        connection.sendall(b'{"kind": "wants-statistics"}\n')
+        connection.sendall(f"{json.dumps(request)}\n".encode())
         connection.recv(1)
     # A rank on another machine has no socket. It waits until the store of rank 0 closes.
     if is_remote():
@@ -130,11 +129,6 @@ def may_hold_statistics(size: int) -> bool:
     """Whether a tensor of `size` values could be the common means and deviations."""
     columns = _own.get("columns")
     return isinstance(columns, list) and size <= 2 * len(columns)
-
-
-def _warn_unless_joined() -> None:
-    if not _has_joined:
-        warn("common_statistics has returned only placeholders, because this process has not reached medoid.join.")
 
 
 def _summarise(features: Any, columns: Sequence[str] | None) -> tuple[list[str], Statistics, list[int]]:

@@ -31,19 +31,19 @@ def guard_copy() -> None:
     _check_lasting_files(check)
 
 
-def guard_placeholders() -> None:
-    """From now on, refuses to write outside the copy and the state directory. A later start could read such a file."""
+def guard_trial(is_over: Callable[[], bool]) -> None:
+    """Until `is_over`, refuses to write outside the copy and the state directory. The swarm's run could read it."""
     copy = os.environ.get("MEDOID_COPY")
     if not copy:
         return
     allowed = [Path(copy).resolve(), _environment.state_directory.resolve(), Path("/dev")]
 
     def check(path: Path) -> None:
-        if not any(place in path.parents for place in allowed):
+        if not is_over() and not any(place in path.parents for place in allowed):
             raise PermissionError(
-                f"The script would write {path} before the common statistics are known, and could later use that "
-                "file as a cache. Write it before common_statistics, under medoid.state_directory, or by a relative "
-                "path within the working directory."
+                f"The script would write {path} in a trial with this member's own statistics, and could later use "
+                "that file as a cache. Write it before common_statistics, under medoid.state_directory, or by a "
+                "relative path within the working directory."
             )
 
     _check_lasting_files(check)

@@ -1,4 +1,5 @@
 /** Means and standard deviations that are equal at all members. src/model/trainer/README.md has the exchange. */
+
 import { readFile } from 'node:fs/promises'
 import { type ColumnMoments, type Features, type Statistics, summariseColumns } from './column-moments.ts'
 import { DaemonLink } from './daemon-link.ts'
@@ -6,7 +7,7 @@ import { phase } from './environment.ts'
 import { badValueError, someOf } from './errors.ts'
 import { say, warn } from './output.ts'
 import { noteReturnedStatistics } from './statistics-watch.ts'
-import { guardPlaceholders } from './write-guard.ts'
+import { guardTrial } from './write-guard.ts'
 
 let own: ColumnMoments | undefined
 let hasJoined = false
@@ -17,9 +18,9 @@ const callOnce =
 /**
  * Resolves with means and standard deviations that are equal at all members. Await it once, before `join`.
  *
- * Until the members have agreed, the call ends the script, and medoid starts it again. A start in a temporary copy gets
- * means of 0 and deviations of 1, and never trains. Without medoid, the result describes `features`, so a program that
- * predicts must call `loadStatistics` instead. To scale a target too, pass it as a further column.
+ * Until the members have agreed, the call ends the script, and medoid starts it again. Without medoid and in `doctor`,
+ * the result describes `features`, so a program that predicts must call `loadStatistics` instead. To scale a target too,
+ * pass it as the last column.
  *
  * @param features this member's training samples, one in each row: a tensor, or a list of lists of numbers. NaN, null
  *   and undefined count as missing. The other members learn the mean and the deviation of each column that has at least
@@ -45,8 +46,7 @@ export async function commonStatistics(features: Features, columns?: readonly st
       'Upgrade medoid to 0.5.0 or later',
     )
   own = summary
-  if (source === 'unknown') await askForStatistics(socket)
-  if (source === 'pending') return placeholdersFor(summary)
+  if (source === 'unknown') await askForStatistics(socket, summary)
 
   const common: ColumnMoments = JSON.parse(await readFile(source, 'utf8'))
   if (JSON.stringify(common.columns) !== JSON.stringify(summary.columns))
@@ -55,8 +55,9 @@ export async function commonStatistics(features: Features, columns?: readonly st
       `Pass those that ${source} lists, in that order`,
     )
   const statistics = { mean: common.mean, std: common.std }
-  // `doctor` returns this member's own values, which say nothing about the swarm's.
-  return phase === 'doctor' ? statistics : noted(statistics)
+  if (phase !== 'doctor') return noted(statistics)
+  guardTrial(() => hasJoined)
+  return statistics
 }
 
 function noted(statistics: Statistics): Statistics {
@@ -65,25 +66,14 @@ function noted(statistics: Statistics): Statistics {
 }
 
 /** Never returns, because medoid kills the script. */
-async function askForStatistics(socket: string): Promise<never> {
-  const link = await DaemonLink.open(socket)
-  link.write({ kind: 'wants-statistics' })
-  await link.read().catch(() => {})
-  process.exit(1)
-}
-
-function placeholdersFor({ columns, std }: ColumnMoments): Statistics {
-  guardPlaceholders()
-  const constant = columns.filter((_, i) => std[i] === 0)
+async function askForStatistics(socket: string, statistics: ColumnMoments): Promise<never> {
+  const constant = statistics.columns.filter((_, i) => statistics.std[i] === 0)
   if (constant.length > 0) say(`These columns are empty or constant at this member: ${someOf(constant)}.`)
 
-  process.once('exit', () => {
-    if (!hasJoined)
-      warn(
-        'commonStatistics has returned only placeholders, because this process has not reached medoid.join.',
-      )
-  })
-  return { mean: columns.map(() => 0), std: columns.map(() => 1) }
+  const link = await DaemonLink.open(socket)
+  link.write({ kind: 'wants-statistics', statistics })
+  await link.read().catch(() => {})
+  process.exit(1)
 }
 
 /** Returns the field `statistics` of `hello`. After this, a call of `commonStatistics` comes too late. */

@@ -14,8 +14,8 @@ export type ClientProblem =
   | { readonly code: 'CLIENT_CONNECTION_LOST' }
 
 const writeSentences = {
-  placeholders: (path: string) =>
-    `The script would write ${path} before the common statistics are known, and could later use that file as a cache. Write it before commonStatistics, under medoid.stateDirectory, or by a relative path within the working directory.`,
+  trial: (path: string) =>
+    `The script would write ${path} in a trial with this member's own statistics, and could later use that file as a cache. Write it before commonStatistics, under medoid.stateDirectory, or by a relative path within the working directory.`,
   loss: (path: string) =>
     `The script would overwrite ${path} in a run outside the swarm. Save under medoid.stateDirectory, or by a relative path.`,
   shared: (path: string) =>

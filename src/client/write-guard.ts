@@ -1,4 +1,5 @@
 /** Keeps a start in a copy of the project from writing past that copy. src/model/trainer/README.md has the rules. */
+
 import fs from 'node:fs'
 import { basename, delimiter, dirname, relative } from 'node:path'
 import { dataset, stateDirectory } from './environment.ts'
@@ -23,15 +24,15 @@ export function guardCopy(): void {
   })
 }
 
-/** From now on, refuses to write outside the copy and the state directory. A later start could read such a file. */
-export function guardPlaceholders(): void {
+/** Until `isOver`, refuses to write outside the copy and the state directory. The swarm's run could read such a file. */
+export function guardTrial(isOver: () => boolean): void {
   if (!extraStart) return
   process.env.TMPDIR = extraStart
   const allowed = [extraStart, stateDirectory, '/dev'].map(destinationOf)
 
   watchWrites((path) => {
-    if (!path.endsWith('.lock') && !allowed.some((folder) => isBelow(folder, path)))
-      throw clientError({ code: 'CLIENT_LEFT_COPY', path, risk: 'placeholders' })
+    if (!isOver() && !path.endsWith('.lock') && !allowed.some((folder) => isBelow(folder, path)))
+      throw clientError({ code: 'CLIENT_LEFT_COPY', path, risk: 'trial' })
   })
 }
 

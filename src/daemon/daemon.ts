@@ -15,12 +15,14 @@ import { becomeMember } from './run/become-member.ts'
 import { loadLearner } from './run/load-learner.ts'
 import { type MemberRun, openRun, type TrainingOutcome } from './run/open-run.ts'
 import { openTraining } from './run/open-training.ts'
+import { repeatOnRosterChange } from './run/repeat-on-roster-change.ts'
 import { outcomeOfTraining, reportRun } from './run/report-run.ts'
 import { hasLostLastCheckpoint, keepStoredModel } from './run/stored-result.ts'
-import { dialMembers, repeatOnRosterChange } from './run/terms.ts'
+import { dialMembers } from './run/terms.ts'
 import { finishTraining, train } from './run/train.ts'
 import { checkOwnOptions } from './start/check-settings.ts'
 import { withWayToContinue } from './start/earlier-edition.ts'
+import { startWithOwnStatistics } from './start/late-model.ts'
 import { openPeer } from './start/open-peer.ts'
 import { openPrivacy } from './start/open-privacy.ts'
 import { type CompleteOptions, completeOptions, type DaemonOptions } from './start/options.ts'
@@ -63,10 +65,10 @@ async function runStages(options: CompleteOptions, cleanup: Cleanup): Promise<Da
   const announcement = await announceReturn(peer, stored)
 
   // 2. Get the settings, and check them. A script starts here too, except that of a new founder, which the caller has
-  //    started to learn its model (daemon/launch/up-trainer.ts), and that of a joiner without a number, which waits for 3.
+  //    started to learn its model (daemon/launch/up-trainer.ts), and one that lacks its number or common statistics.
   const checked = await settleSwarm(peer, { stored })
 
-  // 3. Gather the members.
+  // 3. Gather the members. Those whose scripts ask for common statistics agree on them, and then start their scripts.
   const admitted = await becomeMember(checked, announcement)
 
   const run = await openRun(admitted)
@@ -107,7 +109,7 @@ export interface CheckedStart {
 
 /**
  * Makes the checks of stages 1 and 2, and that of the privacy budget. It announces no return. It writes to the state
- * directory, but to no ledger.
+ * directory, which must be a copy, but to no ledger.
  */
 export async function checkStart(options: DaemonOptions): Promise<CheckedStart> {
   const cleanup = new Cleanup()
@@ -115,7 +117,8 @@ export async function checkStart(options: DaemonOptions): Promise<CheckedStart> 
     const complete = completeOptions(options)
     checkOwnOptions(complete)
 
-    const { peer, swarm } = await settleSwarm(await openPeer(complete, cleanup), { isDry: true })
+    const checked = await settleSwarm(await openPeer(complete, cleanup), { isDry: true })
+    const { peer, swarm } = checked.awaitsScript ? await startWithOwnStatistics(checked) : checked
     await openPrivacy(peer, swarm, { isDry: true })
     return { swarm, peer: peer.identity.peer, learner: peer.options.learner }
   } finally {

@@ -109,11 +109,8 @@ export type DaemonProblem =
   | { readonly code: 'DAEMON_OTHER_START'; readonly member: string }
   | { readonly code: 'DAEMON_OTHER_FREEZE'; readonly here: string | undefined; readonly isSigned: boolean }
   | { readonly code: 'DAEMON_OTHER_FACT'; readonly facts: string[]; readonly member: string | undefined }
-  | {
-      readonly code: 'DAEMON_OTHER_STATISTICS'
-      readonly member: string
-      readonly tensors?: readonly string[]
-    }
+  | { readonly code: 'DAEMON_OTHER_STATISTICS'; readonly member: string }
+  | { readonly code: 'DAEMON_OTHER_SIGNED_MODEL'; readonly members: readonly string[] }
   | { readonly code: 'DAEMON_UNFIT_STATISTICS'; readonly sentence: string }
   | { readonly code: 'DAEMON_OTHER_SOURCE_MODEL'; readonly number: number; readonly reason: string }
   | {
@@ -362,8 +359,11 @@ export const daemonSentences: Sentences<DaemonProblem> = {
   DAEMON_OTHER_START: ({ member }) =>
     `${member} has another initial model than this member, so honest updates may be left out. Build all learners from one seed.`,
   /** Warning: A member reports other common statistics. */
-  DAEMON_OTHER_STATISTICS: ({ member, tensors = [] }) =>
-    `${member} reports other common statistics than this member has, so the same weights may mean different things. The member that differs from most others must stop, move medoid-statistics.json out of its state directory, and start again.${tensors.length > 0 ? ` If these files are equal, the scripts compute other values from them, in ${printable(tensors.join(', '))}.` : ''}`,
+  DAEMON_OTHER_STATISTICS: ({ member }) =>
+    `${member} reports other common statistics than this member has, so the same weights may mean different things. The member that differs from most others must stop, move medoid-statistics.json out of its state directory, and start again.`,
+  /** The founder has signed two models for one swarm. */
+  DAEMON_OTHER_SIGNED_MODEL: ({ members }) =>
+    `The founder has signed another model for ${members.join(', ')} than for this member, so they cannot train together. Ask the founder why, and found the swarm again.`,
   /**
    * Warning: A column is left out, or stays huge after scaling. Compare its units.
    *

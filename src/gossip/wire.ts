@@ -40,6 +40,7 @@ export type ProtocolName =
   | 'own-scores'
   | 'own-score-copies'
   | 'scores'
+  | 'signed-model'
   | 'start'
   | 'statement'
   | 'statistics'

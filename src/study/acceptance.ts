@@ -3,6 +3,7 @@
 import type { SwarmDocument } from '../peer/membership/swarm-document.ts'
 import { withTrainerDefaults } from '../protocols/protocol-table.ts'
 import { replaceAutoOptimiser } from '../settings/defences.ts'
+import { isOutline } from '../settings/swarm-file/outline.ts'
 import type { ResolvedSwarm } from '../settings/swarm-file/resolve-swarm.ts'
 import { parseSwarmDescription } from '../settings/swarm-file/swarm-file.ts'
 import type { SwarmSettings } from '../settings/swarm-file/swarm-schema.ts'
@@ -74,6 +75,7 @@ function withScriptModel(
   { from, leftOut }: StudyRequest,
 ): SwarmSettings {
   const { protocol } = own.agreement
+  const { scriptModel } = signed
   const allowsTables = own.lookupTables !== undefined && own.lookupTables !== 'none'
   // `facts` would replace the sites' common statistics, which only an earlier model may bring along.
   const modelFile = from === undefined ? { ...signed.modelFile, facts: undefined } : signed.modelFile
@@ -83,11 +85,11 @@ function withScriptModel(
   return {
     ...own,
     agreement: { ...agreement, protocol: own.privacy ? protocol : withTrainerDefaults(protocol) },
-    model: typeof own.model === 'number' ? own.model : signed.model,
+    model: typeof own.model === 'number' && !isOutline(signed) ? own.model : signed.model,
     firstModel: own.firstModel === 'any' ? signed.firstModel : own.firstModel,
     // In a fold, every site builds the first model itself, so that it cannot stem from the left-out site's data.
     modelFile: leftOut === undefined ? modelFile : own.modelFile,
-    scriptModel: signed.scriptModel,
+    scriptModel: allowsTables ? scriptModel : scriptModel && { ...scriptModel, wishedTables: undefined },
     lookupTables: allowsTables ? signed.lookupTables : undefined,
     weights: from === undefined ? 'none' : 'model.safetensors',
   }

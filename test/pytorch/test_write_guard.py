@@ -1,5 +1,6 @@
-"""A start with placeholder statistics writes only into its copy."""
+"""A trial with the member's own statistics writes only into its copy."""
 
+import json
 import os
 import subprocess
 import sys
@@ -18,10 +19,12 @@ def start(tmp_path: Path, code: str, imports: str = "") -> "subprocess.Completed
     for name in ("copy", "state", "outside"):
         (tmp_path / name).mkdir()
     (tmp_path / "copy/link").symlink_to(tmp_path / "outside")
+    (tmp_path / "own.json").write_text(json.dumps({"columns": ["x"], "mean": [1.5], "std": [0.5]}))
     variables = {
         **os.environ,
         "MEDOID_SOCKET": "unused",
-        "MEDOID_STATISTICS": "pending",
+        "MEDOID_PHASE": "doctor",
+        "MEDOID_STATISTICS": str(tmp_path / "own.json"),
         "MEDOID_COPY": str(tmp_path / "copy"),
         "MEDOID_STATE": str(tmp_path / "state"),
         "PYTHONPATH": str(Path(medoid.__file__).parents[1]),
@@ -41,7 +44,7 @@ def start(tmp_path: Path, code: str, imports: str = "") -> "subprocess.Completed
     ],
 )
 def test_a_cache_outside_the_copy_is_refused(tmp_path: Path, imports: str, code: str) -> None:
-    assert "before the common statistics are known" in start(tmp_path, code, imports).stderr
+    assert "in a trial with this member's own statistics" in start(tmp_path, code, imports).stderr
     assert not os.listdir(tmp_path / "outside")
 
 

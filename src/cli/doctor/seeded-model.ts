@@ -35,7 +35,7 @@ export async function checkSeededModel(
 
   const timeoutMs = trainerTimeout && trainerTimeout * 1000
   const secondModel = await withTemporaryScript(
-    scriptFacts(swarm, { member: 1, name: 'doctor', dataset }, 'doctor'),
+    { ...scriptFacts(swarm, { member: 1, name: 'doctor', dataset }, 'doctor'), members: first.members },
     { command, signal },
     (place) => startTrainer({ ...place, timeoutMs, signal, log: silentLog }),
     (second) => second.firstModel,

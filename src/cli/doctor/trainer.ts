@@ -2,7 +2,7 @@
 
 import { writeFile } from 'node:fs/promises'
 import { type MemberTraffic, predictCost } from '../../daemon/cost/predict-cost.ts'
-import { scriptFacts, withTemporaryScript } from '../../daemon/learner/script-facts.ts'
+import { scriptFacts, withoutPartition, withTemporaryScript } from '../../daemon/learner/script-facts.ts'
 import { statisticsPath } from '../../daemon/learner/script-statistics.ts'
 import { formatRoundLimit } from '../../daemon/round-limit/durations.ts'
 import { safeLimitMs } from '../../daemon/round-limit/safe-limit.ts'
@@ -12,9 +12,13 @@ import { maxStretch, tolerance } from '../../messaging/deadlines/patience.ts'
 import type { PeerId } from '../../messaging/mesh.ts'
 import type { WaitSettings, WaitTimes } from '../../messaging/waiting/wait-times.ts'
 import { startPrivate } from '../../model/private/own-learner.ts'
-import { encodeFeatureStatistics } from '../../model/trainer/feature-statistics.ts'
+import {
+  asStatisticsRequest,
+  encodeFeatureStatistics,
+  StatisticsRequest,
+} from '../../model/trainer/feature-statistics.ts'
 import { findUnusedGpu } from '../../model/trainer/script-device.ts'
-import { startTrainer, type Trainer } from '../../model/trainer/trainer.ts'
+import { startTrainer, type Trainer, type TrainerOptions } from '../../model/trainer/trainer.ts'
 import { memberCount } from '../../peer/membership/roster.ts'
 import { planRun } from '../../privacy/spending.ts'
 import { defaultEpsilon } from '../../settings/defaults/private-training.ts'
@@ -25,7 +29,6 @@ import { CodedError } from '../../util/coded-error.ts'
 import { formatBytes } from '../../util/format.ts'
 import { type Log, silentLog } from '../../util/log.ts'
 import { medoidCommand } from '../../util/shell-command.ts'
-import { makeConfidentialDirectory } from '../../util/temporary-directory.ts'
 import type { DoctorFlags, ReportFinding } from './checks.ts'
 import { checkSeededModel } from './seeded-model.ts'
 
@@ -53,20 +56,6 @@ export interface TrialRound {
   readonly ms: number
 }
 
-/** A trial has no other members, so this member's own statistics stand in for the common ones. Returns their folder. */
-async function useOwnStatistics(trainer: Trainer): Promise<AsyncDisposable | undefined> {
-  if (trainer.ownStatistics === undefined) return undefined
-  const folder = await makeConfidentialDirectory('medoid-doctor-')
-  try {
-    await writeFile(statisticsPath(folder.path), encodeFeatureStatistics(trainer.ownStatistics))
-    await trainer.useStatistics(statisticsPath(folder.path))
-    return folder
-  } catch (error) {
-    await folder.remove()
-    throw error
-  }
-}
-
 /** Trains one round, and measures the model. The others wait for both. @throws MODEL_TRAINER_* */
 export async function tryRound(
   trainer: Trainer,
@@ -74,7 +63,6 @@ export async function tryRound(
   { epsilon, watch }: Pick<DoctorFlags, 'epsilon'> & { readonly watch: ScriptWatch },
   isEvaluator = false,
 ): Promise<TrialRound> {
-  await using _statistics = await useOwnStatistics(trainer)
   const [target, mechanism] = [privacyTarget(swarm, epsilon), withoutNoise(swarm.settings)]
   if (target !== undefined && mechanism !== undefined) {
     // With the run's noise, because a script may keep what it has trained.
@@ -112,6 +100,11 @@ export function reportRound(
   if (device === undefined) say('ok', `${model}; the script does not name the device of its model`)
   else if (card === undefined) say('ok', `${model}; the model is on the device ${deviceDescription}`)
   else say('warning', `${model}; the model is on the device cpu, although this machine has ${card}`)
+  if (member && member.swarm.settings.n > trainer.members)
+    say(
+      'ok',
+      'this member has no number yet, so the script was tried as the only member. If it divides a data set, try one partition by setting MEDOID_MEMBER',
+    )
   const samples = trainer.size() > 0 ? `, for ${trainer.size()} samples` : ''
   say('ok', `a round takes ${formatMs(ms)}${samples}`)
   for (const { message } of warnings.all) say('warning', message)
@@ -185,6 +178,15 @@ function judgeLimit(
   return ['warning', `${problem}: ${limit}. ${remedy}`]
 }
 
+/** The only member's statistics are the common ones. @param state a temporary directory */
+async function startAlone(options: TrainerOptions, state: string): Promise<Trainer> {
+  const script = await startTrainer(options).catch(asStatisticsRequest)
+  if (!(script instanceof StatisticsRequest)) return script
+  const statistics = statisticsPath(state)
+  await writeFile(statistics, encodeFeatureStatistics(script.ownStatistics))
+  return startTrainer({ ...options, statistics })
+}
+
 interface AloneContext {
   readonly say: ReportFinding
   readonly signal: AbortSignal
@@ -202,9 +204,10 @@ export async function checkAlone(
   const watch = new ScriptWatch(signal)
   const plain = newSwarm(['agreement.protocol=local-steps:local=1'])
   const tried = await withTemporaryScript(
-    scriptFacts(plain, { member: 1, name: 'doctor', dataset }, 'doctor'),
+    withoutPartition(scriptFacts(plain, { member: 1, name: 'doctor', dataset }, 'doctor')),
     { command, signal, onWarning: ({ message }) => say('warning', message) },
-    (place) => startTrainer({ ...place, timeoutMs: trainerTimeout && trainerTimeout * 1000, ...watch }),
+    (place, { state }) =>
+      startAlone({ ...place, timeoutMs: trainerTimeout && trainerTimeout * 1000, ...watch }, state),
     async (trainer) => {
       const swarm = trainer.isPrivate ? newSwarm([`privacy.epsilon=${defaultEpsilon}`]) : plain
       reportRound(await tryRound(trainer, swarm, { watch }), undefined, say)

@@ -2,6 +2,9 @@
 
 import { scriptFacts, withTemporaryScript } from '../../daemon/learner/script-facts.ts'
 import { checkPrivateMember } from '../../daemon/start/privacy-choices.ts'
+import { checkScriptStatistics } from '../../daemon/start/script-fit.ts'
+import { asStatisticsRequest } from '../../model/trainer/feature-statistics.ts'
+import { startsJavaScript } from '../../model/trainer/script-language.ts'
 import { startTrainer } from '../../model/trainer/trainer.ts'
 import type { ResolvedSwarm } from '../../settings/swarm-file/resolve-swarm.ts'
 import type { CodedError } from '../../util/coded-error.ts'
@@ -27,7 +30,12 @@ export async function askScriptSizes(
   return await withTemporaryScript(
     scriptFacts(swarm, { member: 1, name: 'check', dataset }, 'check'),
     { command, signal, onWarning: warn },
-    (place) => startTrainer({ ...place, log: silentLog, signal }),
+    (place) =>
+      startTrainer({ ...place, log: silentLog, signal }).catch((error: unknown) => {
+        const { ownStatistics } = asStatisticsRequest(error)
+        checkScriptStatistics(swarm, { ownStatistics, isJavaScript: startsJavaScript(command) })
+        throw error
+      }),
     (trainer) => {
       checkPrivateMember(swarm, { learner: trainer }, { dataset, unit: undefined })
       return { parameters: trainer.dimension, records: trainer.privateRecords, model: "the script's model" }

@@ -146,6 +146,7 @@ const knownOptions: Readonly<Record<keyof EmbeddedPeerOptions, true>> = {
   learner: true,
   learnerFor: true,
   learnerNeedsNumber: true,
+  statisticsSteps: true,
   ledger: true,
   listen: true,
   log: true,

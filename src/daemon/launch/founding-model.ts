@@ -16,6 +16,7 @@ import {
 import { type StatedFacts, sharedFactsSchema } from '../../model/trainer/stated-facts.ts'
 import { chooseTables } from '../../settings/swarm-file/choose-tables.ts'
 import { isFold } from '../../settings/swarm-file/fold.ts'
+import { hasPlaceholderModel } from '../../settings/swarm-file/outline.ts'
 import type { ResolvedSwarm } from '../../settings/swarm-file/resolve-swarm.ts'
 import type { SwarmSettings } from '../../settings/swarm-file/swarm-schema.ts'
 import { printable } from '../../util/coded-error.ts'
@@ -25,10 +26,9 @@ import { bytesOf } from '../../util/typed-array.ts'
 import { readRunState } from '../state/run-state.ts'
 
 /** What a founder signs about its script's model. */
-export type FoundingModel = Pick<ExternalLearner, 'dimension' | 'firstModel' | 'script'> &
+export type FoundingModel = Pick<ExternalLearner, 'dimension' | 'firstModel'> &
   Partial<Pick<SwarmSettings, 'lookupTables' | 'modelFile'>> & {
-    /** The common statistics with which `weights` were trained. `modelFile.facts` is their digest. */
-    readonly inherited?: string | undefined
+    readonly script?: SwarmSettings['scriptModel'] | undefined
     readonly expectsFedAvg?: boolean | undefined
   }
 
@@ -62,7 +62,8 @@ export async function foundingModel(
   const script = learner.script && {
     ...learner.script,
     ...(facts && { facts }),
-    ...(statistics && { statistics }),
+    ...(statistics && { statistics, afterStatistics: true as const }),
+    ...(statistics && stored?.scriptModel && signedWithStatistics(stored, stored.scriptModel)),
   }
   const trained = layout.filter(({ end }) => end <= dimension - (learner.script?.buffers ?? 0))
   const lookupTables = chooseTables(swarm, { layout: trained, tables: learner.tables }, stored)
@@ -80,7 +81,6 @@ export async function foundingModel(
       ...own,
       firstModel: await digestOfScriptModel(learner, bytesOf(model)),
       modelFile: { ...modelFileOf(learner), ...(inherited && { facts: toHex(sha256(inherited)) }) },
-      inherited,
     }
   }
   if (stored !== undefined) return { ...own, firstModel: stored.firstModel, modelFile: stored.modelFile }
@@ -89,6 +89,28 @@ export async function foundingModel(
   const mayLeak =
     privacy !== undefined || isFold(swarm.settings) || membership.evaluators?.some((peer) => peer === founder)
   return mayLeak ? own : { ...own, modelFile: modelFileOf(learner) }
+}
+
+/** The part of a stored run's `scriptModel` that its script cannot show again. */
+function signedWithStatistics(stored: SwarmSettings, signed: NonNullable<SwarmSettings['scriptModel']>) {
+  const { afterStatistics, wishedTables, frozen } = signed
+  return { afterStatistics, wishedTables, ...(hasPlaceholderModel(stored) && { frozen }) }
+}
+
+/** Returns what a founder can sign before its script has the common statistics. @param columns their digest */
+export function outlineModel(
+  { settings }: ResolvedSwarm,
+  columns: string,
+  expectsFedAvg: boolean,
+): FoundingModel {
+  const { lookupTables = 'none' } = settings
+  const script = { buffers: 0, frozen: 'none', statistics: columns, afterStatistics: true } as const
+  return {
+    dimension: 1,
+    firstModel: 'any',
+    script: { ...script, ...(lookupTables !== 'none' && { wishedTables: lookupTables }) },
+    expectsFedAvg,
+  }
 }
 
 /**
@@ -103,7 +125,7 @@ export async function environmentForWeights(weights: string): Promise<NodeJS.Pro
 }
 
 /** Trained weights fit only the statistics of their own run. @param columns the digest of the script's columns */
-async function statisticsOfWeights(
+export async function statisticsOfWeights(
   weights: string,
   columns: string | undefined,
   log: Log | undefined,

@@ -1,12 +1,20 @@
 /** Chooses the state directory of a founder with a script that is started without `--data`. */
 
-import { scriptFacts, withTemporaryScript } from '../../daemon/learner/script-facts.ts'
-import { EarlyAnnouncement } from '../../daemon/run/announce-early.ts'
 import { turnTf32Off } from '../../model/engines/tf32.ts'
+import {
+  asStatisticsRequest,
+  digestOfColumns,
+  StatisticsRequest,
+} from '../../model/trainer/feature-statistics.ts'
 import { startTrainer, type Trainer } from '../../model/trainer/trainer.ts'
+import { hasPlaceholderModel, isOutline } from '../../settings/swarm-file/outline.ts'
 import { type ResolvedSwarm, withScriptDefaults } from '../../settings/swarm-file/resolve-swarm.ts'
 import type { SwarmSettings } from '../../settings/swarm-file/swarm-schema.ts'
 import { Cleanup } from '../../util/cleanup.ts'
+import { scriptFacts, withTemporaryScript } from '../learner/script-facts.ts'
+import { readScriptModel } from '../learner/script-model.ts'
+import { hasStoredStatistics, statisticsPath } from '../learner/script-statistics.ts'
+import { EarlyAnnouncement } from '../run/announce-early.ts'
 import { withStoredDefaults } from '../state/stored-defaults.ts'
 import { type ChoiceOptions, chooseStateDirectory, readFoundedRuns } from './choose-state-directory.ts'
 import { awaitsScript, foundingModel } from './founding-model.ts'
@@ -98,15 +106,41 @@ async function findRunOfScript(
     )
 
     const facts = scriptFacts({ settings, runs }, { member: 1, name, dataset }, 'probe')
-    const probe = await withTemporaryScript(
-      facts,
-      { command, print: log.info, signal },
-      (place) => startTrainer({ ...place, timeoutMs, log, signal, isPlain }),
-      (trainer) => trainer,
-    )
+    const probe = (statistics?: string) =>
+      withTemporaryScript(
+        facts,
+        { command, print: log.info, signal },
+        (place) => startTrainer({ ...place, timeoutMs, log, signal, isPlain, statistics }),
+        (trainer) => trainer,
+      )
 
-    const run = await matchScript(probe, candidates)
+    const script = await probe().catch(asStatisticsRequest)
+    const run =
+      script instanceof StatisticsRequest
+        ? await matchRequest(script, candidates, probe)
+        : await matchScript(script, candidates)
     if (run !== undefined) return run
+  }
+  return undefined
+}
+
+/** A script that asks for common statistics shows its model with those of each run that has its columns. */
+async function matchRequest(
+  { ownStatistics }: StatisticsRequest,
+  candidates: readonly Candidate[],
+  probe: (statistics: string) => Promise<Trainer>,
+): Promise<Candidate | undefined> {
+  for (const candidate of candidates) {
+    const { data, stored } = candidate
+    if (stored.scriptModel?.statistics !== digestOfColumns(ownStatistics)) continue
+    if (isOutline(stored) || !(await hasStoredStatistics(data, stored))) return candidate
+
+    const script = await probe(statisticsPath(data))
+    // The first model of such a run is not that of a start with statistics.
+    const fits = hasPlaceholderModel(stored)
+      ? await readScriptModel(data, script, stored.firstModel)
+      : await matchScript(script, [candidate])
+    if (fits) return candidate
   }
   return undefined
 }

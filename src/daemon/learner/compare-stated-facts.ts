@@ -15,6 +15,7 @@ import { Trainer } from '../../model/trainer/trainer.ts'
 import type { Host } from '../../peer/host/host.ts'
 import { maxStatedFactsBytes } from '../../peer/limits/notes.ts'
 import { shareWithMembers } from '../../peer/services/share-with-members.ts'
+import { hasPlaceholderModel } from '../../settings/swarm-file/outline.ts'
 import type { SwarmSettings } from '../../settings/swarm-file/swarm-schema.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import type { Log } from '../../util/log.ts'
@@ -26,6 +27,12 @@ const protocol = {
   answer: sharedFactsSchema,
   maxBytes: maxStatedFactsBytes,
 } as const
+
+/** A fact of a start with placeholders may contain them. */
+function signedFacts(settings: SwarmSettings): StatedFacts {
+  const facts = Object.entries(settings.scriptModel?.facts ?? {})
+  return Object.fromEntries(facts.filter(([name]) => name === freezeFact || !hasPlaceholderModel(settings)))
+}
 
 function otherFacts(own: StatedFacts, names: readonly string[], member?: string, theirs?: StatedFacts) {
   const facts = names.map(
@@ -54,7 +61,7 @@ export async function requireSignedFacts(
       facts: `${Object.keys(facts)}`,
     })
   // Even a refusal would tell the founder of a private swarm whether it has guessed a fact.
-  const signed = (!settings.privacy && settings.scriptModel?.facts) || {}
+  const signed = settings.privacy ? {} : signedFacts(settings)
   const contradicted = (own: StatedFacts) =>
     freezesDifferently(own, signed)
       ? freezeFact
@@ -92,7 +99,7 @@ export async function compareStatedFacts(
   script?: Learner,
 ): Promise<void> {
   if (!(script instanceof Trainer) || settings.privacy) return
-  const [own, signed] = [script.facts ?? {}, settings.scriptModel?.facts ?? {}]
+  const [own, signed] = [script.facts ?? {}, signedFacts(settings)]
   const sharing = shareWithMembers(host, protocol, {
     valueFor: () => sharedFactsSchema.parse(own),
     onValue(member, theirs) {

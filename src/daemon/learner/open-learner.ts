@@ -34,6 +34,7 @@ import { usesCommitments } from '../../protocols/protocol.ts'
 import { peersWithRole } from '../../protocols/roles.ts'
 import { digestOfTensors, openWeightFile } from '../../results/record/weights.ts'
 import { swarmError } from '../../settings/swarm-file/errors.ts'
+import { hasPlaceholderModel } from '../../settings/swarm-file/outline.ts'
 import type { ResolvedSwarm } from '../../settings/swarm-file/resolve-swarm.ts'
 import { learnerSettings } from '../../settings/training.ts'
 import { copyVector } from '../../util/block-pass.ts'
@@ -263,7 +264,7 @@ export function checkLearner(swarm: ResolvedSwarm, learner: Learner | undefined)
   }
   checkScriptModel(swarm, learner)
   const found = learner.script?.frozen ?? 'none'
-  if (scriptModel !== undefined && scriptModel.frozen !== found)
+  if (scriptModel !== undefined && scriptModel.frozen !== found && !hasPlaceholderModel(settings))
     throw daemonError({ code: 'DAEMON_OTHER_FROZEN_WEIGHTS', found, frozen: scriptModel.frozen })
 }
 

@@ -8,6 +8,7 @@ import { parseServerOptimiser } from '../../protocols/parse-optimiser.ts'
 import { parseProtocol, withTrainerDefaults } from '../../protocols/protocol-table.ts'
 import { traitsOf } from '../../protocols/traits.ts'
 import { replaceAutoOptimiser } from '../../settings/defences.ts'
+import { isOutline } from '../../settings/swarm-file/outline.ts'
 import type { SwarmSettings } from '../../settings/swarm-file/swarm-schema.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { sharesVariable } from '../membership/member-number.ts'
@@ -41,9 +42,14 @@ export function scriptFacts(
     steps: settings.studyRun?.scriptSteps ?? settings.training.steps,
     continuesAfter: settings.continues?.step,
     local: parseProtocol(scriptProtocol(settings)).localSteps ?? 1,
-    frozen: runs.flatMap(({ scriptModel }) => scriptModel?.frozen ?? []),
+    frozen: runs.flatMap((run) => (isOutline(run) ? [] : (run.scriptModel?.frozen ?? []))),
     dataset: dataset && resolve(dataset),
   }
+}
+
+/** For a trial at a peer without a number. The script is the only member, as without medoid, unless the operator has chosen one. */
+export function withoutPartition(facts: ScriptFacts): ScriptFacts {
+  return chosenIdentity().member ? facts : { ...facts, member: 1, members: 1, shares: undefined }
 }
 
 /** Only the default protocol can reproduce a strategy of Flower. For a Flower app, `auto` means no server optimiser. */

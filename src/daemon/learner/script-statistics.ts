@@ -1,8 +1,8 @@
 /** Gives all members' scripts the same means and standard deviations, by the agreement that built-in models use. */
+
 import { rm } from 'node:fs/promises'
 import { resolve } from 'node:path'
-import * as z from 'zod'
-import { isUnreported } from '../../data/common/common-moments.ts'
+import { constantDeviation, isUnreported } from '../../data/common/common-moments.ts'
 import { type Minimum, summaryToSend } from '../../data/common/minimum-count.ts'
 import { scaleWarnings, unreportedReason } from '../../data/common/scale-warnings.ts'
 import { listSome } from '../../data/findings.ts'
@@ -17,7 +17,6 @@ import {
   type FeatureStatistics,
 } from '../../model/trainer/feature-statistics.ts'
 import { clientName } from '../../model/trainer/script-language.ts'
-import { type StatisticsTensors, statisticsTensorsSchema } from '../../model/trainer/statistics-tensors.ts'
 import type { Trainer } from '../../model/trainer/trainer.ts'
 import type { Host } from '../../peer/host/host.ts'
 import { digestSchema } from '../../peer/membership/swarm-document.ts'
@@ -25,9 +24,10 @@ import { shareWithMembers } from '../../peer/services/share-with-members.ts'
 import type { SwarmSettings } from '../../settings/swarm-file/swarm-schema.ts'
 import { sha256, toHex } from '../../util/digest.ts'
 import { daemonError } from '../errors.ts'
+import type { KnownSwarm } from '../membership/find-swarm.ts'
 import { writeWithChecksumFile } from '../state/damage/checksum-file.ts'
 import { statePath } from '../state/state-files.ts'
-import { jsonFile, readIfExists } from '../state/stored-file.ts'
+import { readIfExists } from '../state/stored-file.ts'
 import { agreeOrFetch, type FactsOptions, fetchSignedFacts, sentPath } from './data-facts.ts'
 
 export const statisticsPath = (data: string): string => resolve(statePath(data, 'medoid-statistics.json'))
@@ -35,11 +35,29 @@ export const statisticsPath = (data: string): string => resolve(statePath(data, 
 export const hasScriptStatistics = ({ scriptModel }: SwarmSettings): boolean =>
   scriptModel?.statistics !== undefined
 
-const inheritedPath = (data: string) => statePath(data, 'medoid-first-statistics.json')
+const inheritedPath = (data: string) => resolve(statePath(data, 'medoid-first-statistics.json'))
 
-/** Keeps the statistics of a founder's `weights` until its run begins. @throws MODEL_FILE_FAILED */
-export const keepInheritedStatistics = (data: string, text: string): Promise<void> =>
-  writeModelFile(inheritedPath(data), Buffer.from(text))
+/** Keeps the statistics of a founder's `weights` until its run begins, and returns their path. @throws MODEL_FILE_FAILED */
+export async function keepInheritedStatistics(data: string, text: string): Promise<string> {
+  await writeModelFile(inheritedPath(data), Buffer.from(text))
+  return inheritedPath(data)
+}
+
+/** Whether the state directory `data` has the common statistics of the stored run with these settings. */
+export async function hasStoredStatistics(data: string, settings: SwarmSettings): Promise<boolean> {
+  const { scriptModel, modelFile, weights } = settings
+  const text = (await readIfExists(statisticsPath(data))) ?? ''
+  const stored = decodeFeatureStatistics(text)
+  const isSigned = weights === 'none' || [undefined, toHex(sha256(text))].includes(modelFile.facts)
+  return stored !== undefined && digestOfColumns(stored) === scriptModel?.statistics && isSigned
+}
+
+export async function lacksCommonStatistics(data: string, swarm: KnownSwarm): Promise<boolean> {
+  const isMember = swarm.membership !== undefined || swarm.isContinuing === true
+  return (
+    hasScriptStatistics(swarm.settings) && !(isMember && (await hasStoredStatistics(data, swarm.settings)))
+  )
+}
 
 interface SettleOptions
   extends Pick<FactsOptions, 'swarm' | 'fetchFile' | 'attendance' | 'onWaiting' | 'signal'> {
@@ -49,12 +67,16 @@ interface SettleOptions
 }
 
 /**
- * Stores the swarm's statistics in the state directory, and returns the file's text. They are those of the swarm's
+ * Stores the swarm's statistics in the state directory. They are those of the swarm's
  * `weights`, or those that this member has stored, or the result of an agreement.
  *
  * @throws MODEL_FILE_FAILED, DAEMON_CANNOT_RECORD, DAEMON_UNFIT_SCRIPT
  */
-async function settleStatistics(mesh: Mesh, own: FeatureStatistics, given: SettleOptions): Promise<string> {
+export async function settleStatistics(
+  mesh: Mesh,
+  own: FeatureStatistics,
+  given: SettleOptions,
+): Promise<void> {
   const path = statisticsPath(given.data)
   const options: FactsOptions = {
     ...given,
@@ -73,8 +95,7 @@ async function settleStatistics(mesh: Mesh, own: FeatureStatistics, given: Settl
     await writeWithChecksumFile(path, Buffer.from(inherited))
   // Without weights, the founder has no reason to choose the statistics alone.
   if (weights !== 'none') await fetchSignedFacts(mesh, options)
-  const stored = (await readIfExists(path)) ?? ''
-  if (decode(stored) !== undefined) return stored
+  if (decode((await readIfExists(path)) ?? '') !== undefined) return
 
   const agreed = await agreeOrFetch(mesh, options, decode)
   given.signal.throwIfAborted()
@@ -93,7 +114,6 @@ async function settleStatistics(mesh: Mesh, own: FeatureStatistics, given: Settl
   const text = encodeFeatureStatistics(statisticsOfSummary(agreed, own.columns))
   await writeWithChecksumFile(path, Buffer.from(text))
   await rm(sentPath(path, mesh), { force: true })
-  return text
 }
 
 /** Columns go by their position, so that a summary stays within its size limit whatever their names are. */
@@ -141,7 +161,11 @@ export function statisticsWarnings(own: FeatureStatistics, common: FeatureStatis
 
 export function statisticsOfSummary({ numbers }: DataSummary, columns: string[]): FeatureStatistics {
   const moments = columns.map((_, i) => numbers.get(`${i}`) ?? { mean: 0, deviation: 0 })
-  return { columns, mean: moments.map(({ mean }) => mean), std: moments.map(({ deviation }) => deviation) }
+  // The last column may be the target, by whose deviation a program multiplies its predictions.
+  const std = moments.map(({ deviation }, i) =>
+    i === columns.length - 1 && deviation === constantDeviation ? 1 : deviation,
+  )
+  return { columns, mean: moments.map(({ mean }) => mean), std }
 }
 
 /** A column is dropped if too few members report it. */
@@ -155,27 +179,6 @@ export async function readColumnUses(data: string): Promise<ColumnUses | undefin
   return statistics && new Map(statistics.columns.map((column, i) => [column, useOf(statistics.std[i])]))
 }
 
-const tensorsFile = (data: string) =>
-  jsonFile(
-    data,
-    'medoid-statistics-tensors.json',
-    z.object({ run: z.string(), tensors: statisticsTensorsSchema }),
-  )
-
-const tensorsKey = async (data: string, { firstModel }: SwarmSettings) =>
-  toHex(sha256(firstModel, (await readIfExists(statisticsPath(data))) ?? ''))
-
-/** Returns the tensors that held the stored statistics at the first start, if there were any. */
-export async function readStatisticsTensors(
-  data: string,
-  settings: SwarmSettings,
-): Promise<StatisticsTensors | undefined> {
-  const stored = await tensorsFile(data).read()
-  return stored !== undefined && stored.run === (await tensorsKey(data, settings))
-    ? stored.tensors
-    : undefined
-}
-
 const comparison = {
   name: 'feature-statistics',
   request: digestSchema,
@@ -183,32 +186,21 @@ const comparison = {
   maxBytes: 128,
 } as const
 
-/** Starts a script that has asked for common statistics again, with them. @throws MODEL_*, DAEMON_CANNOT_RECORD */
-export async function giveStatistics(
-  mesh: Mesh,
-  host: Host,
-  script: Trainer,
-  options: SettleOptions,
-): Promise<void> {
-  const { data, swarm } = options
+/** Warns of columns that do not fit this member, and of members with other statistics. */
+export async function compareStatistics(host: Host, script: Trainer, data: string): Promise<void> {
   const own = script.ownStatistics
   if (own === undefined) return
-  const text = await settleStatistics(mesh, own, { ...options, isJavaScript: script.isJavaScript })
+  const text = (await readIfExists(statisticsPath(data))) ?? ''
   for (const sentence of statisticsWarnings(own, decodeFeatureStatistics(text) ?? own))
     script.warnings.add(daemonError({ code: 'DAEMON_UNFIT_STATISTICS', sentence }), sentence)
-  const earlier = await readStatisticsTensors(data, swarm.settings)
-  await script.useStatistics(statisticsPath(data), earlier)
-  const tensors = script.statisticsTensors
-  if (earlier === undefined && tensors.length > 0)
-    await tensorsFile(data).write({ run: await tensorsKey(data, swarm.settings), tensors })
-  const digest = toHex(sha256(text, ...tensors.map(({ values }) => JSON.stringify(values))))
+  const digest = toHex(sha256(text))
   // The agreement needs 4f+1 members and timely messages. Where it fails, it must not fail in silence.
   const sharing = shareWithMembers(host, comparison, {
     valueFor: () => digest,
     onValue(member, theirs) {
       if (theirs !== digest)
         script.warnings.add(
-          daemonError({ code: 'DAEMON_OTHER_STATISTICS', member, tensors: tensors.map(({ name }) => name) }),
+          daemonError({ code: 'DAEMON_OTHER_STATISTICS', member }),
           `statistics of ${member}`,
         )
     },

@@ -108,11 +108,14 @@ export async function findSwarm(options: FindSwarmOptions): Promise<KnownSwarm> 
   if (stored !== id && (await continuesStoredRun(options, membership, { document, swarm })))
     return { ...swarm, id, document, isContinuing: true }
   if (stored !== id) throw daemonError({ code: 'DAEMON_ANOTHER_SWARM', data, stored, given: id })
+  // An outline and its complete document have one id. This member keeps the one that it has stored.
+  const isSame = document.description === membership.document.description
+  const own = isSame ? { document, swarm } : parseDocument(membership.document, undefined)
   const check = { document, roles: swarm.roles, self: undefined }
   await verifyRoster(membership.signed, check)
     .then(() => requireAdmitted(swarm, membership, identity.peer))
     .catch(damaged)
-  return { ...swarm, id, document, membership }
+  return { ...own.swarm, id, document: own.document, membership }
 }
 
 /** Whether the swarm continues the stored run, directly or after missed runs. @throws DAEMON_CANNOT_CONTINUE */

@@ -33,12 +33,14 @@ export function listedNumber(
   return members.includes(self) ? members.indexOf(self) + 1 : undefined
 }
 
-/**
- * Returns a joiner's number before it has the roster. Unless the number is listed, 2 is certain only in a swarm of two.
- * So elsewhere only the trial of `doctor` may use it.
- */
-export function expectedNumber(settings: SwarmSettings, founder: PeerId | undefined, self: PeerId): number {
-  return listedNumber(settings, founder, self) ?? 2
+/** Returns a joiner's number before it has the roster, if that number is listed or the only free one. */
+export function expectedNumber(
+  settings: SwarmSettings,
+  founder: PeerId | undefined,
+  self: PeerId,
+): number | undefined {
+  const onlyFree = settings.n === 2 && !settings.continues ? 2 : undefined
+  return listedNumber(settings, founder, self) ?? (self === founder ? 1 : onlyFree)
 }
 
 /**

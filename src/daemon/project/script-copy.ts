@@ -2,9 +2,9 @@
  * The place of one extra start of a script, such as a baseline or the trial of `doctor`: a copy of the project, and a
  * temporary state directory. Both end with that start.
  */
+
 import { basename, dirname, join, resolve } from 'node:path'
 import { modelError } from '../../model/errors.ts'
-import type { ScriptCopy } from '../../model/trainer/script-supervisor.ts'
 import { Cleanup } from '../../util/cleanup.ts'
 import { makeConfidentialDirectory } from '../../util/temporary-directory.ts'
 import { rowOf } from '../state/state-files.ts'
@@ -32,7 +32,14 @@ export interface ScriptCopyOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-export interface ProjectScriptCopy extends ScriptCopy {
+/** Its disposal deletes the script's files. */
+export interface ProjectScriptCopy extends AsyncDisposable {
+  /** Starts the script in a copy of the project. */
+  readonly command: string
+  /** A temporary state directory. */
+  readonly state: string
+  /** Rewrites a text, such as a traceback, so that it names the user's own files. */
+  readonly withOriginalPaths: (text: string) => string
   /** Returns warnings on the files outside the copy that have changed; none if the caller has passed a snapshot. */
   checkOriginals(): Promise<string[]>
 }

@@ -52,7 +52,7 @@ export async function announceReturn(
   const addresses = Object.fromEntries(members.map(({ peer }) => [peer, membership.addresses[peer] ?? []]))
   const host = await peer.openHost()
   if (canChangeRoster(swarm)) peer.expectRosterChanges()
-  host.setMembers((member) => Object.hasOwn(addresses, member))
+  if (!host.gater.knowsMembers) host.setMembers((member) => Object.hasOwn(addresses, member))
 
   const announcement = new ReturnAnnouncement(host, swarm, note, peer.log)
   await announcement.begin(addresses)

@@ -8,9 +8,11 @@ import { Trainer } from '../../model/trainer/trainer.ts'
 import { watchDuplicateKeys } from '../../peer/membership/duplicate-key.ts'
 import { watchWireVersions } from '../../peer/membership/wire-versions.ts'
 import { allowsAbsence } from '../../settings/swarm-file/absent-members.ts'
+import { isOutline } from '../../settings/swarm-file/outline.ts'
 import { canChangeRoster } from '../../settings/swarm-file/resize-swarm.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
 import type { CodedError } from '../../util/coded-error.ts'
+import { type AttendanceKeeper, openAttendance } from '../attendance/attendance-keeper.ts'
 import { daemonError } from '../errors.ts'
 import { compareStatedFacts } from '../learner/compare-stated-facts.ts'
 import { type OwnFirstModel, openOwnFirstModel } from '../learner/own-first-model.ts'
@@ -24,6 +26,7 @@ import { admissionFault, type PeerContext } from '../start/open-peer.ts'
 import { openPrivacy } from '../start/open-privacy.ts'
 import { openStatus, scriptOf } from '../start/open-status.ts'
 import { type CheckedPeer, startLateScript } from '../start/settle-swarm.ts'
+import { openSignedModel } from '../start/signed-model.ts'
 import type { BestRound } from '../state/best-round.ts'
 import { writeChanges } from '../state/state-directory.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
@@ -35,6 +38,7 @@ import { hasLargeModel } from './open-memory.ts'
 import { openNotes } from './open-notes.ts'
 import type { MemberWaiting } from './open-waiting.ts'
 import { warningsOfRun } from './run-warnings.ts'
+import { startAfterStatistics } from './start-after-statistics.ts'
 
 /** A peer that has become a member. */
 export interface AdmittedPeer extends GatheredSwarm {
@@ -46,6 +50,8 @@ export interface AdmittedPeer extends GatheredSwarm {
   readonly privacy: MemberPrivacy | undefined
   readonly waiting: MemberWaiting
   readonly ending: Ending
+  /** Undefined if the run needs all members to start. */
+  readonly attendance: AttendanceKeeper | undefined
   readonly best: BestRound | undefined
   readonly ownFirstModel: OwnFirstModel | undefined
   /** Later stages add to these warnings, which the status and the final report repeat. */
@@ -56,25 +62,34 @@ export async function becomeMember(
   checked: CheckedPeer,
   ofReturn: ReturnAnnouncement | undefined,
 ): Promise<AdmittedPeer> {
-  const { best, dataWarnings, awaitsNumber } = checked
+  const { best, dataWarnings, awaitsScript, lacksStatistics } = checked
   let { peer, swarm } = checked
 
   const privacy = await openPrivacy(peer, swarm)
   const { tracker, control } = await openStatus(checked, privacy)
   warnBeforeAdmission(peer, swarm)
   const ownFirstModel = await openOwnFirstModel(peer, swarm)
-  limitHeap(swarm, peer.cleanup)
 
-  const gathered = await admitMembers(peer, swarm, tracker, ownFirstModel)
-  const { membership } = gathered
-  // The others wait for a script that starts now as for that of a member that returns.
-  const announcement = awaitsNumber ? await announceReturn(peer, { ...swarm, membership }) : ofReturn
+  let gathered = await admitMembers(peer, swarm, tracker, ownFirstModel)
   const rosters = await openRosters(peer, swarm, gathered)
-  if (awaitsNumber) {
+  const attendance = await openAttendance({ ...gathered, peer, swarm, tracker }, await peer.openHost())
+  const signedModel = await openSignedModel(peer, swarm, gathered.history)
+
+  // The others wait for a script that starts now as for that of a member that returns.
+  let announcement = ofReturn
+  const announce = async () => {
+    announcement ??= await announceReturn(peer, { ...checked.swarm, membership: gathered.membership })
     tracker.enterPhase('loading', 'starting the trainer')
-    ;({ peer, swarm } = await startLateScript(checked, membership))
-    tracker.script = scriptOf(peer.options)
   }
+  if (lacksStatistics || isOutline(swarm.settings)) {
+    const member = { ...checked, gathered, tracker, control, rosters, attendance, signedModel, announce }
+    ;({ peer, swarm, gathered } = await startAfterStatistics(member))
+  } else if (awaitsScript) {
+    await announce()
+    ;({ peer, swarm } = await startLateScript(checked, gathered.membership))
+  }
+  tracker.script = scriptOf(peer.options)
+  limitHeap(swarm, peer.cleanup)
   await compareStatedFacts(await peer.openHost(), swarm.settings, peer.options.learner)
   const ending = await openEnding(peer, swarm, rosters, gathered)
 
@@ -129,6 +144,7 @@ export async function becomeMember(
     privacy,
     waiting,
     ending,
+    attendance,
     best,
     ownFirstModel,
     warnings,

@@ -13,7 +13,8 @@ import {
   receiveScriptModel,
 } from '../learner/first-model.ts'
 import { type FileModel, type OpenedLearner, openLearner } from '../learner/open-learner.ts'
-import { giveStatistics, hasScriptStatistics } from '../learner/script-statistics.ts'
+import { fillPlaceholders } from '../learner/placeholder-tensors.ts'
+import { compareStatistics, hasScriptStatistics } from '../learner/script-statistics.ts'
 import { tolerateSlowTrainer } from '../learner/slow-trainer.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import { memberNumber, sharesVariable } from '../membership/member-number.ts'
@@ -60,9 +61,9 @@ async function receiveModelAndFacts(run: MemberRun, term: Term): Promise<FileMod
 
   if (own instanceof Trainer && !run.membership.hasBegun)
     await run.record.noteSource(await checkSourceRun(data, swarm.settings, own))
-  if (own instanceof Trainer && hasScriptStatistics(swarm.settings)) {
-    run.tracker.enterPhase('loading', 'agreeing on the data')
-    await giveStatistics(mesh, await run.peer.openHost(), own, { ...receiving, swarm })
+  if (own instanceof Trainer) {
+    await fillPlaceholders(own, { data, settings: swarm.settings, hasBegun: run.membership.hasBegun })
+    await compareStatistics(await run.peer.openHost(), own, data)
   }
 
   return trainsFile ? receiveFirstModel(mesh, swarm, receiving) : undefined

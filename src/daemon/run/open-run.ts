@@ -16,7 +16,6 @@ import { type FetchFile, fileFetcher, serveFiles } from '../../peer/services/mem
 import { combineFor } from '../../protocols/run-options.ts'
 import { type DaemonReport, StepDurations } from '../../results/status/status.ts'
 import { Cleanup, type Lifetime } from '../../util/cleanup.ts'
-import { type AttendanceKeeper, openAttendance } from '../attendance/attendance-keeper.ts'
 import { type OpenedAggregator, openAggregator } from '../learner/open-aggregator.ts'
 import type { OpenedLearner } from '../learner/open-learner.ts'
 import { sendsScriptModel } from '../learner/script-model.ts'
@@ -40,8 +39,6 @@ export interface MemberRun extends AdmittedPeer, OpenedAggregator, RunMemory {
   readonly served: ServedModels
   readonly record: RecordKeeper
   readonly scores: ScoreKeeper
-  /** Undefined if the run needs all members to start. */
-  readonly attendance: AttendanceKeeper | undefined
   readonly durations: StepDurations
   readonly fetchFile: FetchFile
   readonly askForAttestation: AskForAttestation
@@ -77,8 +74,7 @@ export async function openRun(admitted: AdmittedPeer): Promise<MemberRun> {
   tracker.setInfluenceSource((aggregate) => aggregator.influences.of(aggregate))
 
   const kept: KeptState = {}
-  const attendance = await openAttendance(admitted, host)
-  const record = new RecordKeeper({ ...admitted, attendance }, host)
+  const record = new RecordKeeper(admitted, host)
   const run: MemberRun = {
     ...admitted,
     ...aggregator,
@@ -91,7 +87,6 @@ export async function openRun(admitted: AdmittedPeer): Promise<MemberRun> {
     termCleanup: new Cleanup(),
     record,
     scores: new ScoreKeeper(admitted, host),
-    attendance,
     durations: new StepDurations(),
     fetchFile: fileFetcher(host),
     askForAttestation: await exchangeAttestations(host, membership.signed.roster.run, (question, asker) =>

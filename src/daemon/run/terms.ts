@@ -12,36 +12,13 @@ import { type Log, silentLog } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
 import { sharesHonestView } from '../learner/honest-view.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
-import { rosterChanged } from '../membership/roster-service.ts'
 import { checkBeforeStart } from '../start/check-settings.ts'
 import { openMesh } from '../start/open-mesh.ts'
 import { QuorumMonitor } from '../status/quorum.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
+import { trackPresence } from '../status/track-presence.ts'
 import { swarmTimes } from '../waiting/swarm-times.ts'
 import type { MemberRun, Term } from './open-run.ts'
-
-/**
- * Calls `takePart` until it ends without being interrupted by a roster change.
- *
- * - After a change, members skip a block only if they stopped in different rounds and a required member stays silent.
- * - Under `learn` and `monna`, a new member only receives during its first block. If too few members remain without it,
- *   all skip the rest of that block.
- * - A change after the last round makes finished members repeat that round, because slower ones may need them. They
- *   keep their model, and give up if too few take part within `limits.lingerMs`.
- *
- * @throws DAEMON_REMOVED
- */
-export async function repeatOnRosterChange<T>(run: MemberRun, takePart: () => Promise<T>): Promise<T> {
-  for (;;) {
-    run.peer.signal.throwIfAborted()
-    try {
-      return await takePart()
-    } catch (error) {
-      if (error !== rosterChanged) throw error
-    }
-    await run.termCleanup.run()
-  }
-}
 
 /** Opens the mesh of the current roster. A run that may start without absent members first waits a while for them. */
 export async function dialMembers(run: MemberRun): Promise<Term> {
@@ -115,13 +92,5 @@ function watchPresence(
     }),
   )
 
-  const stop = new AbortController()
-  const watch = async () => {
-    for await (const peers of mesh.presence({ signal: stop.signal })) tracker.setPresent(peers)
-  }
-  const watching = watch()
-  cleanup.add(async () => {
-    stop.abort()
-    await watching
-  })
+  trackPresence(tracker, mesh, cleanup)
 }

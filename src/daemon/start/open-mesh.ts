@@ -17,6 +17,7 @@ import { maxAttackersByRole } from '../../protocols/roles.ts'
 import { canChangeRoster } from '../../settings/swarm-file/resize-swarm.ts'
 import type { ResolvedSwarm } from '../../settings/swarm-file/resolve-swarm.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
+import { sha256 } from '../../util/digest.ts'
 import type { Log } from '../../util/log.ts'
 import type { ScratchSpace } from '../../util/stored-data.ts'
 import { dataAgreementTraffic, describeDataAgreement } from '../learner/agree-on-data.ts'
@@ -39,7 +40,9 @@ export interface MeshOptions {
   /** Whether that attacker computes the honest members' model, and so should wait for its own. @default false */
   readonly sharesHonestView?: boolean
   /** The memory for received payloads. */
-  readonly memory: PayloadMemory
+  readonly memory?: PayloadMemory
+  /** Whether the mesh serves only the agreement on a script's statistics. Other members may train already. @default false */
+  readonly isForStatistics?: boolean
   /** Temporary files for large payloads. Undefined if this peer keeps payloads in memory. */
   readonly scratch: ScratchSpace | undefined
   readonly faults: FaultCounter
@@ -50,24 +53,27 @@ export interface MeshOptions {
 }
 
 export async function openMesh(options: MeshOptions, cleanup: Cleanup): Promise<Libp2pMesh> {
-  const { host, roster, swarm, memory, faults, drops, onTooFarBehind, attacker } = options
+  const { host, roster, swarm, memory, faults, drops, onTooFarBehind, attacker, isForStatistics } = options
   const { settings, protocol } = swarm
   const { members } = roster
   const describe = describeTags(swarm, members)
   const mesh = await createLibp2pMesh({
     host,
-    roster,
+    roster: isForStatistics ? { ...roster, digest: sha256('statistics', roster.digest) } : roster,
     describe: attacker === undefined ? waitingForGossip(describe, options) : forAttacker(describe, options),
     roundOf: attacker === undefined ? roundOfTag(swarm) : undefined,
     limits: inboxLimits(swarm),
     wire: { inlineLimit: settings.limits.inlineBytes },
     f: maxAttackersByRole(protocol, settings.f),
-    memory,
+    ...(memory && { memory }),
     scratch: options.scratch,
-    datagrams: protocol.isLossy ?? false,
+    datagrams: !isForStatistics && protocol.isLossy === true,
     onFault: (fault) => {
-      // Members learn of a change of the roster at different times.
-      if (fault.kind === 'GOSSIP_WRONG_ROSTER' && canChangeRoster(swarm)) drops.add(memberFault(fault))
+      // Members leave the mesh of the statistics, and learn of a change of the roster, at different times.
+      const isOfOtherRoster = fault.kind === 'GOSSIP_WRONG_ROSTER'
+      const isEarly = isForStatistics && (fault.tag?.step ?? 0) > 0
+      if (isEarly || (isOfOtherRoster && hasScriptStatistics(settings))) return
+      if (isOfOtherRoster && canChangeRoster(swarm)) drops.add(memberFault(fault))
       else if (fault.peer !== attacker) faults.add(memberFault(fault))
     },
     onDropped: (fault) => drops.add(memberFault(fault)),

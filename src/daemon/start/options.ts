@@ -3,6 +3,8 @@
 import type { AggregatorOptions } from '../../gar/threads/aggregator.ts'
 import type { Learner } from '../../model/learner.ts'
 import type { BackendChoice } from '../../model/learner-options.ts'
+import type { FeatureStatistics } from '../../model/trainer/feature-statistics.ts'
+import type { Trainer } from '../../model/trainer/trainer.ts'
 import { peerError } from '../../peer/errors.ts'
 import type { Certificate } from '../../peer/network/certificate.ts'
 import { withUsableAddresses } from '../../peer/network/given-addresses.ts'
@@ -10,6 +12,7 @@ import { parseInvitation } from '../../peer/network/invitation.ts'
 import type { PublishOwn } from '../../results/scores/own-results.ts'
 import type { DaemonReport, DaemonStatus } from '../../results/status/status.ts'
 import type { OwnRuleCopy } from '../../settings/swarm-file/own-rule-setting.ts'
+import type { ResolvedSwarm } from '../../settings/swarm-file/resolve-swarm.ts'
 import type { SwarmSettings } from '../../settings/swarm-file/swarm-schema.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf, silentLog } from '../../util/log.ts'
@@ -57,6 +60,11 @@ export interface DaemonOptions {
    * @default false
    */
   readonly learnerNeedsNumber?: boolean | undefined
+  /**
+   * For `medoid up`: the further steps for a script that asks for common statistics.
+   * @default none
+   */
+  readonly statisticsSteps?: StatisticsSteps | undefined
   /**
    * Your own rule for gradients. In the swarm file, set `agreement.rule` to `own:ID`, where ID is `ownRule.id`. Every
    * member must pass the same rule.
@@ -247,6 +255,15 @@ function withUsableOrigin(origin: SwarmOrigin, warn: (warning: CodedError) => vo
   if (expected !== undefined && found !== undefined && expected !== found)
     throw peerError({ code: 'PEER_WRONG_SWARM', expected, found })
   return { ...origin, ...invitation }
+}
+
+export interface StatisticsSteps {
+  /** Only the wording of errors depends on this. */
+  readonly isJavaScript: boolean
+  /** Starts the script until it asks, and returns the statistics of this member's samples. */
+  readOwn(swarm: KnownSwarm): Promise<FeatureStatistics>
+  /** At the founder: completes the outline with the model of the script that `learnerFor` has started. */
+  describeModel(outline: KnownSwarm, script: Trainer): Promise<ResolvedSwarm>
 }
 
 /** Whether the caller supplies the learner, now or later. */

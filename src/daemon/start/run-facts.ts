@@ -3,6 +3,7 @@
 import type { Guarantee } from '../../agreement/guard.ts'
 import type { Attack } from '../../attack/parse-attack.ts'
 import type { PeerId } from '../../messaging/mesh.ts'
+import { isOutline } from '../../settings/swarm-file/outline.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
 import type { RunFacts } from '../status/status-tracker.ts'
 
@@ -23,7 +24,7 @@ export function runFactsOf(
       f: settings.f,
       servers: [...protocol.servers],
       steps: settings.training.steps,
-      model: `${settings.model}`,
+      model: isOutline(settings) ? "the founder's script" : `${settings.model}`,
       protocol: protocol.text,
       profile: settings.agreement.profile,
       rule: settings.agreement.rule,

@@ -39,7 +39,10 @@ export function canBreakConstraints({ protocol, plan, settings }: ResolvedSwarm)
 }
 
 /** Checks that the script asks for the same common statistics as the founder's, or for none. @throws DAEMON_UNFIT_SCRIPT */
-export function checkScriptStatistics({ settings }: ResolvedSwarm, script: Trainer): void {
+export function checkScriptStatistics(
+  { settings }: Pick<ResolvedSwarm, 'settings'>,
+  script: Pick<Trainer, 'ownStatistics' | 'isJavaScript'>,
+): void {
   const { ownStatistics: own, isJavaScript } = script
   const call = clientName('common_statistics', isJavaScript)
   const refuse = (reason: string) => daemonError({ code: 'DAEMON_UNFIT_SCRIPT', reason })

@@ -3,16 +3,19 @@
 import { minimumOf } from '../../data/common/minimum-count.ts'
 import { requireEngine } from '../../model/engines/choose-engine.ts'
 import { turnTf32Off } from '../../model/engines/tf32.ts'
+import type { FeatureStatistics } from '../../model/trainer/feature-statistics.ts'
 import { chosenIdentity } from '../../model/trainer/script-environment.ts'
 import { Trainer } from '../../model/trainer/trainer.ts'
 import { hasRoster } from '../../peer/membership/admission-client.ts'
 import { memberCount } from '../../peer/membership/roster.ts'
 import { checkNewSwarm } from '../../settings/swarm-file/mda-on-models.ts'
+import { isOutline } from '../../settings/swarm-file/outline.ts'
 import { withOwnRule } from '../../settings/swarm-file/resolve-swarm.ts'
 import { withStoredReading } from '../../settings/swarm-file/swarm-file.ts'
 import type { CodedError } from '../../util/coded-error.ts'
 import { makeFirstModel } from '../learner/first-model.ts'
 import { removeAbandonedModel, restoreScriptModel } from '../learner/script-model.ts'
+import { lacksCommonStatistics } from '../learner/script-statistics.ts'
 import { findSwarm, type KnownSwarm, type SwarmOrigin } from '../membership/find-swarm.ts'
 import { ownName } from '../membership/member-names.ts'
 import { listedNumber } from '../membership/member-number.ts'
@@ -46,7 +49,11 @@ export interface CheckedPeer {
   /** The findings about this peer's data that the end of the run repeats. */
   readonly dataWarnings: readonly CodedError[]
   /** Whether its script has not started yet. The caller must then call `startLateScript` once it has the roster. */
-  readonly awaitsNumber: boolean
+  readonly awaitsScript: boolean
+  /** Whether its script needs common statistics that the state directory lacks. */
+  readonly lacksStatistics: boolean
+  /** Then those of its own samples, unless the script awaits its number. */
+  readonly ownStatistics: FeatureStatistics | undefined
 }
 
 /** With `isDry`, no member is told why this peer cannot join. */
@@ -67,14 +74,19 @@ export async function settleSwarm(
     named.data,
     named.log,
   )
-  const { peer, swarm } = awaitsNumber
+  const { learner, statisticsSteps: steps } = named.options
+  const lacksStatistics = steps !== undefined && (await lacksCommonStatistics(named.data, found))
+  const ownStatistics = lacksStatistics && !awaitsNumber ? await steps.readOwn(found) : undefined
+  const awaitsStatistics = steps !== undefined && (lacksStatistics || isOutline(found.settings))
+  const awaitsScript = learner === undefined && (awaitsNumber || awaitsStatistics)
+  const { peer, swarm } = awaitsScript
     ? { peer: named, swarm: withReading }
     : await withLearner(named, withReading, { isDry })
   const { options, data, identity, log } = peer
 
   const metric = checkBestMetric(swarm, options, log)
   const best = metric && (await openBestRound(data, metric, log))
-  if (awaitsNumber) await removeAbandonedModel(swarm, data)
+  if (awaitsScript) await removeAbandonedModel(swarm, data)
   else checkLearnerBeforeStart(swarm, identity.peer, options)
   const facts = checkSwarmBeforeStart(swarm, identity.peer, options)
 
@@ -83,15 +95,16 @@ export async function settleSwarm(
   const unusedCard = !bringsLearner(options) && (await requireEngine(options.backend))
   if (unusedCard) log.warn(unusedCard)
 
-  return { peer, swarm, facts, best, dataWarnings, awaitsNumber }
+  return { peer, swarm, facts, best, dataWarnings, awaitsScript, lacksStatistics, ownStatistics }
 }
 
-/** Starts the script of a joiner that has had to wait for its number, and makes the checks that need it. */
+/** Starts a script that has had to wait for its number or for the common statistics, and makes the checks that need it. A trial has no `membership`. */
 export async function startLateScript(
   waiting: Pick<CheckedPeer, 'peer' | 'swarm'>,
-  membership: StoredMembership,
+  membership: StoredMembership | undefined,
 ): Promise<Pick<CheckedPeer, 'peer' | 'swarm'>> {
-  const { peer, swarm } = await withLearner(waiting.peer, waiting.swarm, { isDry: false, membership })
+  const isDry = membership === undefined
+  const { peer, swarm } = await withLearner(waiting.peer, waiting.swarm, { isDry, membership })
   checkLearnerBeforeStart(swarm, peer.identity.peer, peer.options)
   checkPrivateLearner(swarm, peer.options.learner)
   return { peer, swarm }
@@ -173,7 +186,7 @@ async function withName(peer: PeerContext, swarm: KnownSwarm): Promise<PeerConte
 async function withLearner(
   named: PeerContext,
   swarm: KnownSwarm,
-  { isDry, membership }: { readonly isDry: boolean; readonly membership?: StoredMembership },
+  { isDry, membership }: { readonly isDry: boolean; readonly membership?: StoredMembership | undefined },
 ): Promise<Pick<CheckedPeer, 'peer' | 'swarm'>> {
   const { options, data, log } = named
   const learner =
@@ -184,6 +197,7 @@ async function withLearner(
   warnOfIdleSettings(swarm, peer.options, log)
   await checkOwnLearner(peer, swarm, { isDry })
 
-  const isFounding = options.origin.kind === 'found'
+  // A founder that has lost its state directory may find the model signed already.
+  const isFounding = options.origin.kind === 'found' && membership === undefined
   return { peer, swarm: await restoreScriptModel(swarm, learner, { data, isFounding }) }
 }

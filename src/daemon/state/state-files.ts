@@ -1,4 +1,5 @@
 /** The table of a state directory. The manual's table is written from it. A name without a row belongs to the user. */
+
 import { existsSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { isPresent } from './damage/unreadable-file.ts'
@@ -90,7 +91,8 @@ export const stateFiles = {
     about: "this member's messages in the agreement on the common statistics",
   },
   'medoid-statistics-tensors.json': {
-    about: 'the exchanged tensors that the script computes from the common statistics',
+    about:
+      'in a run of 0.13.0 or earlier: the exchanged tensors that the script computes from the common statistics',
   },
   'medoid-first-statistics.json': { about: 'at the founder: the statistics that came with `weights`' },
   'record.json': {

@@ -1,13 +1,15 @@
 /**
  * The means and standard deviations of a script's features.
  *
- * A script needs them before it builds its model, but members can agree only once the founder has signed that model.
- * So such a script first has a *provisional* start in a temporary copy of the project. It gets means of 0 and deviations
- * of 1, reports the statistics of its own samples, and never trains. That start is compared with the founder's. In the
- * user's own folders, the script gets only the agreed values.
+ * A script needs the common ones before it builds its model. While there are none, it reports those of its own samples
+ * in a `StatisticsRequest`, and that start ends. Its next start gets the agreed values.
  */
+
 import * as z from 'zod'
+import { CodedError } from '../../util/coded-error.ts'
 import { sha256, toHex } from '../../util/digest.ts'
+import { logLineOf } from '../../util/log.ts'
+import { modelError } from '../errors.ts'
 
 /** Both clients have the same limits. */
 const maxColumns = 10_000
@@ -28,6 +30,31 @@ export const featureStatisticsSchema = z
   )
 
 export type FeatureStatistics = z.infer<typeof featureStatisticsSchema>
+
+/** Ends the start of a script that waits for common statistics. */
+export class StatisticsRequest extends CodedError {
+  /** A private field, so that no log prints it. */
+  readonly #own: FeatureStatistics
+  readonly expectsFedAvg: boolean
+
+  constructor(own: FeatureStatistics, expectsFedAvg = false) {
+    const error = modelError({ code: 'MODEL_TRAINER_WANTS_STATISTICS' })
+    super(error.problem, logLineOf(error)[0])
+    this.#own = own
+    this.expectsFedAvg = expectsFedAvg
+  }
+
+  /** Those of this member's samples. */
+  get ownStatistics(): FeatureStatistics {
+    return this.#own
+  }
+}
+
+/** For the `catch` of a script's start: returns the request, and throws any other error. */
+export function asStatisticsRequest(error: unknown): StatisticsRequest {
+  if (error instanceof StatisticsRequest) return error
+  throw error
+}
 
 /** The order counts, because a model knows its inputs by their position. */
 export const digestOfColumns = ({ columns }: FeatureStatistics): string =>

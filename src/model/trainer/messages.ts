@@ -2,6 +2,7 @@
  * The messages between medoid and a user's training script. Each message is a line of JSON. src/model/trainer/README.md
  * describes them.
  */
+
 import * as z from 'zod'
 import { featureStatisticsSchema } from './feature-statistics.ts'
 import { casesSchema } from './script-cases.ts'
@@ -116,7 +117,11 @@ const scriptMessage = z.discriminatedUnion('kind', [
   /** The script asks for the end of the run. It may send this at any time, and gets no answer. */
   z.object({ kind: z.literal('stop') }),
   /** In place of `hello`: the script cannot go on without the common statistics. */
-  z.object({ kind: z.literal('wants-statistics') }),
+  z.object({
+    kind: z.literal('wants-statistics'),
+    statistics: featureStatisticsSchema,
+    expectsFedAvg: z.boolean().optional(),
+  }),
   /** The script is about to exit: after it has left its loop, or with an error that a wrapper's exit code may hide. */
   z.object({ kind: z.literal('exit'), left: z.boolean().optional(), error: z.string().max(4096).optional() }),
   z.object({

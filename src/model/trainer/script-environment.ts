@@ -1,4 +1,5 @@
 /** The environment variables of a training script. docs/reference/PYTHON.md explains most under their Python names. */
+
 import { delimiter } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { asciiJson } from '../../util/digest.ts'
@@ -24,15 +25,13 @@ export interface EnvironmentOptions {
   readonly isPlain?: boolean | undefined
   /** The absolute path of the common statistics, once the members have agreed on them. */
   readonly statistics?: string | undefined
-  /** Whether the script works in a copy, and gets placeholders while it lacks `statistics`. @default false */
-  readonly givesPlaceholders?: boolean | undefined
   /** Further variables. */
   readonly environment?: NodeJS.ProcessEnv | undefined
 }
 
 export function scriptEnvironment(
   socketPath: string,
-  { run, isPlain, statistics, givesPlaceholders, environment }: EnvironmentOptions,
+  { run, isPlain, statistics, environment }: EnvironmentOptions,
 ): NodeJS.ProcessEnv {
   const { PYTHONPATH } = process.env
   return {
@@ -61,7 +60,7 @@ export function scriptEnvironment(
     MEDOID_FROZEN: run?.frozen.join(' '),
     MEDOID_STATE: run?.state,
     MEDOID_DATASET: run?.dataset,
-    MEDOID_STATISTICS: statistics ?? (givesPlaceholders ? 'pending' : 'unknown'),
+    MEDOID_STATISTICS: statistics ?? 'unknown',
     MEDOID_TENSORS: isPlain ? 'state_dict' : undefined,
     PYTHONPATH: PYTHONPATH ? `${pythonFolder}${delimiter}${PYTHONPATH}` : pythonFolder,
     PYTHONUNBUFFERED: '1',

@@ -4,12 +4,13 @@
  * If the script fails or exits, it is started again after a pause, which doubles with each failure. One that has said
  * that it left its loop asks for the end of the run. It is started again only for evaluations and the final model.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type CodedError, isCodedError } from '../../util/coded-error.ts'
 import { type Log, logLineOf } from '../../util/log.ts'
 import { modelError } from '../errors.ts'
 import type { ScriptHealth } from '../learner.ts'
-import { digestOfColumns, type FeatureStatistics } from './feature-statistics.ts'
+import { digestOfColumns } from './feature-statistics.ts'
 import { LeftMark } from './left-mark.ts'
 import { partitionOf } from './partition.ts'
 import { RepeatedFailures } from './repeated-failures.ts'
@@ -17,23 +18,10 @@ import { chosenIdentity, type EnvironmentOptions } from './script-environment.ts
 import { startsJavaScript } from './script-language.ts'
 import { describeTensors } from './script-tensors.ts'
 import { ScriptWarnings } from './script-warnings.ts'
-import { differingFacts, type StatedFacts } from './stated-facts.ts'
-import { findStatisticsTensors, type StatisticsTensors } from './statistics-tensors.ts'
+import type { StatedFacts } from './stated-facts.ts'
 import { TrainerScript, type TrainerScriptOptions } from './trainer-script.ts'
 
-/** The place of a start whose files must reach no other start. Its disposal deletes them. */
-export interface ScriptCopy extends AsyncDisposable {
-  /** Starts the script in a copy of the project. */
-  readonly command: string
-  /** A temporary state directory. */
-  readonly state: string
-  /** Rewrites a text, such as a traceback, so that it names the user's own files. */
-  readonly withOriginalPaths: (text: string) => string
-}
-
-export interface TrainerOptions
-  extends Omit<EnvironmentOptions, 'statistics' | 'givesPlaceholders'>,
-    Pick<TrainerScriptOptions, 'swarms'> {
+export interface TrainerOptions extends EnvironmentOptions, Pick<TrainerScriptOptions, 'swarms'> {
   /** The command that starts the script, such as `python train.py`. A shell runs it. */
   readonly command: string
   /**
@@ -49,10 +37,6 @@ export interface TrainerOptions
   readonly pauseMs?: number | undefined
   /** The GPU that the user has selected. A script that trains elsewhere gets a warning. */
   readonly gpu?: number | undefined
-  /** Opens the place of a provisional start. @default `command` itself works in a copy */
-  readonly openCopy?: (() => Promise<ScriptCopy>) | undefined
-  /** Whether the script is known to ask for common statistics, which saves a start. @default false */
-  readonly asksForStatistics?: boolean | undefined
   readonly log: Log
   /** Gets each line that the script prints, as the log does. */
   readonly onOutput?: ((line: string) => void) | undefined
@@ -72,7 +56,8 @@ const quietExitMs = 10_000
 
 /** Describes what must be equal at every start of a script. */
 function describeModel({ tensors, privateRecords, ownStatistics }: TrainerScript): string {
-  return `${describeTensors(tensors)} ${privateRecords === undefined} ${ownStatistics && digestOfColumns(ownStatistics)}`
+  const columns = ownStatistics && digestOfColumns(ownStatistics)
+  return `${describeTensors(tensors)} ${tensors.script?.frozen} ${privateRecords === undefined} ${columns}`
 }
 
 export class ScriptSupervisor {
@@ -89,8 +74,6 @@ export class ScriptSupervisor {
   beforeFreeing: (() => Promise<unknown>) | undefined
   /** Gets the facts of each later start. An error that it returns ends that start. */
   onFacts: (facts: StatedFacts) => CodedError | undefined = () => undefined
-  /** Those of the latest start, if the script asks for common statistics. */
-  ownStatistics: FeatureStatistics | undefined
   readonly #log: Log
   readonly #reportFailure: TrainerOptions['onFailure']
   readonly #closed = new AbortController()
@@ -99,11 +82,7 @@ export class ScriptSupervisor {
   readonly #wish = Promise.withResolvers<void>()
   readonly #firstPauseMs: number
   #options: TrainerScriptOptions
-  readonly #openCopy: TrainerOptions['openCopy']
-  #asksForStatistics: boolean
-  /** The place of the latest start, if that is provisional. */
-  #copy: ScriptCopy | undefined
-  /** The start that later ones must match: the first, and then the first with the common statistics. */
+  /** The first start, which later ones must match. */
   #reference: TrainerScript | undefined
   #health: Exclude<ScriptHealth, 'left'> = 'sound'
   #hasLeft = false
@@ -128,11 +107,8 @@ export class ScriptSupervisor {
     swarms,
     onOutput,
     onFailure,
-    openCopy,
-    asksForStatistics = false,
+    statistics,
   }: TrainerOptions) {
-    this.#openCopy = openCopy
-    this.#asksForStatistics = asksForStatistics
     this.leftMark = new LeftMark(run?.state)
     this.warnings = new ScriptWarnings(log)
     this.signal = AbortSignal.any([this.#closed.signal, ...(signal ? [signal] : [])])
@@ -142,6 +118,7 @@ export class ScriptSupervisor {
     this.#options = {
       ...{ command, timeoutMs, isPlain, signal: this.signal, run: run && { ...run, ...chosenIdentity() } },
       environment,
+      statistics,
       swarms,
       onOutput: (line) => {
         onOutput?.(line)
@@ -151,15 +128,14 @@ export class ScriptSupervisor {
     }
   }
 
-  /** The start that later ones must match. */
-  get reference(): TrainerScript | undefined {
-    return this.#reference
-  }
-
   /** The member's part of a divided data set, as the script knows it. Undefined outside a run. */
   get partition(): number | undefined {
     const { run } = this.#options
     return run && partitionOf(run)
+  }
+
+  get members(): number {
+    return this.#options.run?.members ?? 1
   }
 
   get wantsToEnd(): Promise<void> {
@@ -189,8 +165,7 @@ export class ScriptSupervisor {
   async start(): Promise<TrainerScript> {
     const script = await this.#startFittingScript()
     if (this.#reference !== undefined) this.#log.info('the trainer runs again')
-    if (script.isProvisional !== this.#reference?.isProvisional) this.#reference = script
-    this.ownStatistics = script.ownStatistics
+    this.#reference ??= script
     this.running = Promise.resolve(script)
     this.idle = script
     if (this.#health === 'restarting') this.#health = 'retrying'
@@ -200,92 +175,14 @@ export class ScriptSupervisor {
   }
 
   async #startFittingScript(): Promise<TrainerScript> {
-    try {
-      const script = await this.#startInItsPlace()
-      const refusal = this.#refusalOf(script)
-      if (refusal === undefined) return script
-      await script.stop()
-      throw refusal
-    } catch (error) {
-      await this.#removeCopy()
-      throw error
-    }
-  }
-
-  /** In the user's own folders, a script gets only agreed statistics. If it asks for them earlier, that start ends. */
-  async #startInItsPlace(): Promise<TrainerScript> {
-    await this.#removeCopy()
-    const options = this.#options
-    if (options.statistics !== undefined) return TrainerScript.start(options)
-    if (this.#openCopy === undefined) return TrainerScript.start({ ...options, givesPlaceholders: true })
-
-    if (this.#asksForStatistics) {
-      const script = await this.#startInCopy(this.#openCopy)
-      if (script.isProvisional) return script
-      // Only a provisional start is ever replaced, so this one would train in the copy.
-      await script.stop()
-      await this.#removeCopy()
-      return TrainerScript.start(options)
-    }
-    try {
-      return await TrainerScript.start(options)
-    } catch (error) {
-      if (!isCodedError(error, 'MODEL_TRAINER_WANTS_STATISTICS')) throw error
-      this.#asksForStatistics = true
-      return this.#startInItsPlace()
-    }
-  }
-
-  async #startInCopy(openCopy: () => Promise<ScriptCopy>): Promise<TrainerScript> {
-    const options = this.#options
-    this.#log.info(
-      'the common statistics are not known yet, so the trainer shows its model in a temporary copy',
-    )
-    this.#copy = await openCopy()
-    const { command, state, withOriginalPaths } = this.#copy
-    return TrainerScript.start({
-      ...options,
-      command,
-      run: options.run && { ...options.run, state },
-      givesPlaceholders: true,
-      onOutput: (line) => options.onOutput(withOriginalPaths(line)),
-    })
-  }
-
-  async #removeCopy(): Promise<void> {
-    const copy = this.#copy
-    this.#copy = undefined
-    await copy?.[Symbol.asyncDispose]()
-  }
-
-  #refusalOf(script: TrainerScript): CodedError | undefined {
-    const reference = this.#reference ?? script
-    const otherModel = modelError({ code: 'MODEL_TRAINER_OTHER_MODEL' })
-    if (describeModel(script) !== describeModel(reference)) return otherModel
-    // Frozen weights and facts may contain the statistics. The founder has signed those of a provisional start.
-    if (reference.isProvisional && !script.isProvisional) return undefined
-    if (script.tensors.script?.frozen !== reference.tensors.script?.frozen) return otherModel
-    if (script.ownStatistics === undefined || script.isProvisional) return this.onFacts(script.facts)
-    return differingFacts(script.facts, reference.facts).length > 0 ? otherModel : undefined
-  }
-
-  /**
-   * Replaces a provisional start by one that reads the statistics at `path`. Returns the exchanged tensors that hold
-   * them, or undefined if no provisional start was running.
-   *
-   * @throws MODEL_TRAINER_*
-   */
-  async useStatistics(path: string): Promise<StatisticsTensors | undefined> {
-    const provisional = await this.running
-    if (!provisional?.isProvisional) return undefined
-    const before = await provisional.readFirstModel()
-    this.#options = { ...this.#options, statistics: path }
-    this.#log.info('the trainer starts again, with the common statistics')
-    const script = await this.#startAgain()
-    if (script?.ownStatistics === undefined) return undefined
-    const { layout } = script.tensors
-    const after = await script.readFirstModel()
-    return findStatisticsTensors(layout, before, after)
+    const script = await TrainerScript.start(this.#options)
+    const refusal =
+      describeModel(script) === describeModel(this.#reference ?? script)
+        ? this.onFacts(script.facts)
+        : modelError({ code: 'MODEL_TRAINER_OTHER_MODEL' })
+    if (refusal === undefined) return script
+    await script.stop()
+    throw refusal
   }
 
   /**
@@ -360,7 +257,6 @@ export class ScriptSupervisor {
     this.#closed.abort(modelError({ code: 'MODEL_CLOSED' }))
     const script = await this.running.catch(() => undefined)
     await script?.stop()
-    await this.#removeCopy()
     if (error === undefined || !(this.#hasRunOut || error.code === 'MODEL_TRAINER_LEFT')) return error
     for (const warning of [error, modelError({ code: 'MODEL_TRAINER_LEFT' })]) this.warnings.add(warning)
     return undefined

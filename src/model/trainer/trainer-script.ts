@@ -21,7 +21,7 @@ import type { Probe } from '../learner.ts'
 import type { ConstraintWatch } from './constraint-watch.ts'
 import { ScaleMemory } from './decode-scores.ts'
 import { DiscardWatch } from './discard-watch.ts'
-import type { FeatureStatistics } from './feature-statistics.ts'
+import { type FeatureStatistics, StatisticsRequest } from './feature-statistics.ts'
 import {
   type LocalFiles,
   maxMessageLength,
@@ -158,6 +158,7 @@ export class TrainerScript {
   /**
    * Starts the script and waits until it can train. Its first model is then in the shared memory.
    *
+   * @throws StatisticsRequest if the script asks for common statistics, and `options` has none
    * @throws MODEL_TRAINER_* if the script fails before it can train
    * @throws `options.signal.reason` if the caller aborts
    */
@@ -353,14 +354,9 @@ export class TrainerScript {
     return Math.min(maxTimerMs, this.#options.timeoutMs ?? usual)
   }
 
-  /** Whether the script has asked for common statistics, and has only received placeholders. */
-  get isProvisional(): boolean {
-    return this.ownStatistics !== undefined && this.#options.statistics === undefined
-  }
-
   /** Such a script is killed. After `end` or `abort` it could save its model over the result of the swarm's run. */
   get #isDisposable(): boolean {
-    return this.isProvisional || (this.#options.run?.phase ?? 'swarm') !== 'swarm'
+    return (this.#options.run?.phase ?? 'swarm') !== 'swarm'
   }
 
   get #isIdle(): boolean {
@@ -535,7 +531,7 @@ export class TrainerScript {
     const message = parseScriptMessage(line)
     if (typeof message !== 'string' && message.kind === 'stop') return this.#options.onStop?.()
     if (typeof message !== 'string' && message.kind === 'wants-statistics')
-      return void this.#fail(modelError({ code: 'MODEL_TRAINER_WANTS_STATISTICS' }))
+      return void this.#fail(new StatisticsRequest(message.statistics, message.expectsFedAvg))
     if (typeof message !== 'string' && message.kind === 'exit') {
       this.#farewell = message
       return

@@ -37,7 +37,6 @@ import { type ScriptUsage, ScriptUsageTracker } from './script-usage.ts'
 import type { ScriptWarnings } from './script-warnings.ts'
 import { SpareVectors } from './spare-vectors.ts'
 import { freezeFact, type StatedFacts } from './stated-facts.ts'
-import { fillStatisticsTensors, type StatisticsTensors } from './statistics-tensors.ts'
 import type { TrainerScript, Training } from './trainer-script.ts'
 
 export type { TrainerOptions }
@@ -49,6 +48,7 @@ const steadySteps = 10
 /**
  * Starts the script, and resolves when it can train.
  *
+ * @throws StatisticsRequest if the script asks for common statistics, and `options` has none
  * @throws MODEL_TRAINER_* if the script fails before it can train
  * @throws `options.signal.reason` if the caller aborts
  */
@@ -83,6 +83,8 @@ export class Trainer implements ExternalLearner {
   readonly script: ScriptModel | undefined
   /** What the script has stated at its first start. */
   readonly facts?: StatedFacts
+  /** Those of this member's samples, if the script asks for common statistics. */
+  readonly ownStatistics: FeatureStatistics | undefined
   readonly warnings: ScriptWarnings
   readonly isPrivate: boolean
   /** The true number of records that a private script declared at its first start. */
@@ -112,7 +114,6 @@ export class Trainer implements ExternalLearner {
   #answered: Promise<unknown> = Promise.resolve()
   #lastReport: TrainerReport = { samples: 0, metrics: {}, nanOutput: false }
   #lastStep = 0
-  #statisticsTensors: StatisticsTensors = []
   #steadySamples: number | null | undefined
   /** Whether the latest request to train has had a result. */
   #hasTrained = false
@@ -144,6 +145,7 @@ export class Trainer implements ExternalLearner {
     this.script = script.tensors.script
     this.firstModel = firstModelDigest(script.tensors, model)
     this.facts = script.facts
+    this.ownStatistics = script.ownStatistics
     this.warnings = supervisor.warnings
     this.#device = new ScriptDevice(gpu, log, this.warnings)
     this.isPrivate = script.privateRecords !== undefined
@@ -190,36 +192,20 @@ export class Trainer implements ExternalLearner {
     return this.#supervisor.partition
   }
 
-  /** Those of this member's samples, if the script asks for common statistics. It must not train before `useStatistics`. */
-  get ownStatistics(): FeatureStatistics | undefined {
-    return this.#supervisor.ownStatistics
+  /** The number of members, as the script knows it. */
+  get members(): number {
+    return this.#supervisor.members
   }
 
-  /** The exchanged tensors that hold the common statistics. Known after `useStatistics`. */
-  get statisticsTensors(): StatisticsTensors {
-    return this.#statisticsTensors
-  }
-
-  /**
-   * The metadata by which a client checks the frozen weights. They may hold the common statistics, so the digest is not
-   * that of `script`, which the founder has signed with placeholders. `frozenStart` tells a client so.
-   */
+  /** The metadata by which a client checks the frozen weights. Files of 0.11.0 and earlier lack `frozenStart`. */
   get frozenNotes(): Record<string, string> {
-    const start = this.#supervisor.reference
-    const frozen = start?.tensors.script?.frozen ?? 'none'
-    if (start === undefined || start.isProvisional || frozen === 'none') return {}
-    return { frozen, ...(start.ownStatistics && { frozenStart: 'with statistics' }) }
+    const { frozen = 'none' } = this.script ?? {}
+    return frozen === 'none' ? {} : { frozen, ...(this.ownStatistics && { frozenStart: 'with statistics' }) }
   }
 
-  /** @param earlier the `statisticsTensors` of this run's first start. A restarted script may have loaded a checkpoint */
-  async useStatistics(path: string, earlier?: StatisticsTensors): Promise<void> {
-    const found = await this.#supervisor.useStatistics(path)
-    if (found === undefined) return
-    this.#statisticsTensors = earlier ?? found
-    if (this.#statisticsTensors.length === 0) return
-    const model = await this.parameters()
-    fillStatisticsTensors(this.layout, model, this.#statisticsTensors)
-    await this.load(model, { isLent: true })
+  /** Returns the model that the script has built, whatever was loaded since. Call it before the first request. */
+  async readBuiltModel(): Promise<Float32Array | undefined> {
+    return (await this.#supervisor.running)?.readFirstModel()
   }
 
   async keepPrivate(choose: (records: number) => ScriptPrivacy): Promise<void> {

@@ -119,6 +119,8 @@ type AdmissionRequest = Extract<JoinerRequest, { readonly ask: 'admission' }>
 export class AdmissionServer {
   readonly #options: AdmissionServerOptions
   readonly #swarmId: string
+  /** A complete document replaces its outline. */
+  document: SwarmDocument
   /** Joiners that have a place in the future roster, in the order of admission. */
   readonly #joiners = new Map<PeerId, Joiner>()
   readonly #complete = Promise.withResolvers<CompleteSwarm>()
@@ -136,6 +138,7 @@ export class AdmissionServer {
   constructor(options: AdmissionServerOptions) {
     this.#options = options
     this.#swarmId = swarmIdOf(options.document)
+    this.document = options.document
   }
 
   /** Starts to answer requests. */
@@ -259,7 +262,8 @@ export class AdmissionServer {
     { remotePeer, remoteAddr }: Connection,
     { swarmId, proof }: DocumentRequest,
   ): Promise<AdmissionAnswer> {
-    const { document, listed } = this.#options
+    const { document } = this
+    const { listed } = this.#options
     const settings = { is: 'document', document } as const
     const peer = await provenPeer(remotePeer.toString(), proof)
     if (peer === document.founder || listed?.has(peer)) return settings

@@ -3,9 +3,11 @@
  * and the founder's peer id. So a joiner that knows the id recognises the right document, no matter which peer sends
  * it. `settings/swarm-file/swarm-file.ts` reads the description.
  */
+
 import * as z from 'zod'
 import type { PeerId } from '../../messaging/mesh.ts'
-import { sha256, toHex } from '../../util/digest.ts'
+import { canonicalJson, type Json, sha256, toHex } from '../../util/digest.ts'
+import { valueAt } from '../../util/settings-table.ts'
 import { peerError } from '../errors.ts'
 import { type Identity, isPeerId, isSignedBy, signDocumentBytes } from '../identity.ts'
 import { maxDescriptionLength } from '../limits/membership.ts'
@@ -39,10 +41,38 @@ export async function signDocument(founder: Identity, description: string): Prom
 /**
  * The swarm id, in hex: SHA-256 of the description, a zero byte and the founder's peer id.
  *
- * The layout of the swarm file, its comments, and defaults that are written out make no difference.
+ * The layout of the swarm file, its comments, and defaults that are written out make no difference. If the founder signs
+ * its model late, its two documents have one id: that of `outline`, a zero byte, and the description without the model.
  */
 export function swarmIdOf({ description, founder }: Pick<SwarmDocument, 'description' | 'founder'>): string {
-  return toHex(sha256(description, '\0', founder))
+  const outline = withoutLateModel(description)
+  return toHex(sha256(outline === undefined ? description : `outline\0${outline}`, '\0', founder))
+}
+
+/**
+ * Whether a script can build the model only after the members have agreed on common statistics. The founder then signs
+ * twice (settings/swarm-file/outline.ts). A continued run, and one from `weights` with statistics, need no agreement.
+ */
+export function hasLateModel(settings: unknown): boolean {
+  return (
+    valueAt(settings, ['scriptModel', 'afterStatistics']) === true &&
+    valueAt(settings, ['continues']) === undefined &&
+    valueAt(settings, ['modelFile', 'facts']) === undefined
+  )
+}
+
+/** Returns undefined unless the founder signs its model late. The description may be any text. */
+function withoutLateModel(description: string): string | undefined {
+  if (!description.includes('"afterStatistics":true')) return undefined
+  try {
+    const settings = JSON.parse(description)
+    if (!hasLateModel(settings)) return undefined
+    const { model, firstModel, modelFile, lookupTables, scriptModel, ...fixed } = settings
+    const { statistics, wishedTables } = scriptModel
+    return canonicalJson({ ...fixed, scriptModel: { statistics, wishedTables } } as Json)
+  } catch {
+    return undefined
+  }
 }
 
 /**

@@ -18,6 +18,7 @@ import { recordError } from './errors.ts'
 import { agreeOnRuns, predecessorOf, type RunSummary, totalsOf } from './lineage.ts'
 import { confirmedRounds } from './rounds.ts'
 import {
+  commonestSettingsFirst,
   distanceTo,
   findVouchers,
   maxNearDistance,
@@ -209,7 +210,8 @@ async function findOrigin(statements: readonly Statement[]) {
       () => true,
       () => false,
     )
-  for (const { swarm: document, roster: signed } of statements.map(({ predicate }) => predicate)) {
+  for (const { predicate } of commonestSettingsFirst(statements)) {
+    const { swarm: document, roster: signed } = predicate
     if (!(await passes(verifyDocument(document)))) continue
     const { founder } = document
     const swarm = parseSwarmDescription(document.description)

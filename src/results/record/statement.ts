@@ -2,6 +2,7 @@
  * What a member signs at the end of a run, as an in-toto statement, and the record that holds the statements of all
  * members. src/results/record/README.md explains each field. Readers ignore unknown fields, so a later release may add some.
  */
+
 import * as z from 'zod'
 import type { Member, PeerId } from '../../messaging/mesh.ts'
 import { maxMembers, maxRosterChanges } from '../../peer/limits/membership.ts'
@@ -119,6 +120,12 @@ export const recordSchema = z.object({
 
 export function runIdOf({ swarm, roster }: Pick<Statement['predicate'], 'swarm' | 'roster'>): RunId {
   return { swarm: swarmIdOf(swarm), roster: toHex(rosterDigest(roster.roster)) }
+}
+
+/** Orders the statements by how many others have their settings. A founder that signs its model late signs several. */
+export function commonestSettingsFirst(statements: readonly Statement[]): Statement[] {
+  const groups = Map.groupBy(statements, ({ predicate }) => predicate.swarm.description)
+  return [...groups.values()].sort((a, b) => b.length - a.length).flat()
 }
 
 /** Returns undefined if the payload is malformed, or is about another run. */

@@ -25,6 +25,7 @@ import { type ModelName, modelNames } from '../training.ts'
 import { checkTables } from './choose-tables.ts'
 import { swarmError } from './errors.ts'
 import { type FileFormat, withoutFormat } from './file-format.ts'
+import { checkLateModel, isOutline } from './outline.ts'
 import { isOwnRuleSetting, matchOwnRule, type OwnRuleCopy, standInFor } from './own-rule-setting.ts'
 import { swarmChoosers } from './swarm-defaults.ts'
 import { allowedSteps, type SwarmInput, type SwarmSettings, swarmSchema } from './swarm-schema.ts'
@@ -152,6 +153,7 @@ export function resolveUncheckedSwarm(value: unknown): ResolvedSwarm {
   }
   checkBatches(settings)
   checkBuffers(settings)
+  checkLateModel(settings)
   checkCommitments(settings)
   checkContinued(settings)
   checkNames(settings)
@@ -214,7 +216,9 @@ export function checkFounder(
 }
 
 /** Whether nobody sends the first model, and all members compare their own with its signed digest. */
-function isBuiltAlike({ model, firstModel, modelFile }: SwarmSettings): boolean {
+function isBuiltAlike(settings: SwarmSettings): boolean {
+  const { model, firstModel, modelFile, weights } = settings
+  if (isOutline(settings)) return weights === 'none'
   return typeof model === 'number' && firstModel !== 'any' && modelFile.bytes === 0
 }
 

@@ -113,6 +113,8 @@ export const scriptEffects: Readonly<Record<string, ScriptEffect>> = {
   'scriptModel.frozen': always,
   'scriptModel.facts': always,
   'scriptModel.statistics': always,
+  'scriptModel.afterStatistics': always,
+  'scriptModel.wishedTables': always,
   'continues.swarm': always,
   'continues.run': always,
   'continues.step': always,

@@ -21,6 +21,7 @@ import {
   wholeSetting,
 } from '../../util/settings-table.ts'
 import type { DefaultsKey } from '../defaults/with-defaults.ts'
+import { lookupTablesSchema } from '../lookup-tables.ts'
 import { sharedSettings } from '../shared-settings.ts'
 import { alphaSetting, evaluationSchema, modelSetting } from '../task.ts'
 
@@ -172,6 +173,14 @@ const scriptModel = z
     statistics: setting(
       'If the script asks for common statistics: the SHA-256 digest of the names of its columns.',
       textSetting('64 hexadecimal digits', /^[0-9a-f]{64}$/).optional(),
+    ),
+    afterStatistics: setting(
+      "Whether the founder describes the model once the script has the common statistics. If the members must agree on them first, the swarm's id does not cover the model.",
+      describeAllowed('true', z.literal(true)).optional(),
+    ),
+    wishedTables: setting(
+      'In such a swarm: the value of lookupTables in the swarm file.',
+      lookupTablesSchema.clone().optional(),
     ),
   })
   .optional()

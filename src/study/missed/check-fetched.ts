@@ -6,7 +6,12 @@ import { verifyRoster } from '../../peer/membership/roster.ts'
 import { swarmIdOf, verifyDocument } from '../../peer/membership/swarm-document.ts'
 import { openEnvelope, signerOf } from '../../results/record/envelope.ts'
 import { openPortableModel } from '../../results/record/portable-model.ts'
-import { parseStatement, recordSchema, weightsOf } from '../../results/record/statement.ts'
+import {
+  commonestSettingsFirst,
+  parseStatement,
+  recordSchema,
+  weightsOf,
+} from '../../results/record/statement.ts'
 import { openWeightFile } from '../../results/record/weights.ts'
 import { agreed } from '../../results/record/witnesses.ts'
 import { acceptRun } from '../acceptance.ts'
@@ -39,7 +44,8 @@ export async function checkFetchedRecord(
   const statements = payloads.flatMap((payload) => parseStatement(payload ?? '', stored) ?? [])
   let refusal: unknown = new Error('its record has no valid statement')
   // A member may have signed its statement with a damaged copy of the founder's signatures.
-  for (const { swarm: document, roster: signed } of statements.map(({ predicate }) => predicate)) {
+  for (const { predicate } of commonestSettingsFirst(statements)) {
+    const { swarm: document, roster: signed } = predicate
     try {
       await verifyDocument(document)
       const { roles } = acceptRun(study, { ...run, document }, noPast)

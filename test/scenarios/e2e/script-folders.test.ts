@@ -1,4 +1,5 @@
 /** Where the scripts of simulations and rehearsals work, and what the user is told about their files. */
+
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
@@ -92,7 +93,7 @@ test("a rehearsal's baseline finds no file of the swarm's run", async () => {
   assert.doesNotMatch(output, /no verdict/)
 })
 
-test('no cache of placeholder statistics reaches a rehearsal or a simulation', async () => {
+test('a cache in a rehearsal or a simulation has the common statistics', async () => {
   const { directory, at, simulate } = await makeProject({ config: { scales: true } })
 
   await rehearse(directory, '--set=config.scales=true')

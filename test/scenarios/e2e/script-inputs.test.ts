@@ -1,14 +1,12 @@
 /** What a script gets from its swarm: `config` and common statistics. And what a left-out site cannot give to it. */
 
 import assert from 'node:assert/strict'
-import { existsSync } from 'node:fs'
 import { cp, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { openKey } from '../../../src/daemon/state/key.ts'
 import { makeStateDirectory } from '../../../src/daemon/state/state-directory.ts'
 import { readTensorFile } from '../../../src/model/files/model-file.ts'
-import { startTrainer } from '../../../src/model/trainer/trainer.ts'
 import { silentLog } from '../../../src/util/log.ts'
 import { onLoopback, setFlags } from '../../harness/medoid-process.ts'
 import { scriptFile } from '../../harness/script-file.ts'
@@ -165,19 +163,6 @@ test(
     await fitted.ended()
   },
 )
-
-test('a script with placeholders saves nothing, and may hold them in its model', withPython, async (t) => {
-  const { file, trainer } = await consortium()
-  const start = (words: string) =>
-    startTrainer({ command: `cd '${file()}' && ${trainer(words)}`, log: silentLog })
-  await (await start('1')).close()
-  assert.equal(existsSync(file('saved')), false)
-
-  const inside = await start('1')
-  t.after(() => inside.abort())
-  await writeFile(file('common.json'), JSON.stringify(inside.ownStatistics))
-  await inside.useStatistics(file('common.json'))
-})
 
 test(
   'members with too few samples are refused, and train once they lower their own minimum',

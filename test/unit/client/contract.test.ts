@@ -1,4 +1,5 @@
 /** What a script may expect of either client, and what medoid expects of both. */
+
 import assert from 'node:assert/strict'
 import { exec, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
@@ -179,12 +180,8 @@ function contract(client: Client): void {
     assert.equal(toSixDigits(stated), toSixDigits(expected))
   })
 
-  test('the first start reports its own statistics and gets placeholders, and the second the common ones', async (t) => {
-    await assert.rejects(start(t, table), { code: 'MODEL_TRAINER_WANTS_STATISTICS' })
-    const first = await start(t, table, { givesPlaceholders: true })
-    assert.deepEqual(first.script.ownStatistics, statisticsOfTable)
-    await first.script.stop()
-    assert.deepEqual(first.told('statistics'), [[Array(4).fill(0), Array(4).fill(1)]])
+  test('the first start reports its own statistics and the second gets the common ones', async (t) => {
+    await assert.rejects(start(t, table), { ownStatistics: statisticsOfTable })
 
     const statistics = join(await folderFor(t), 'common.json')
     const [mean, std] = [Array(4).fill(7), Array(4).fill(1e30)]

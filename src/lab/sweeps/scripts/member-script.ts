@@ -3,10 +3,14 @@
  * run, because a restart takes real time, on which no simulated result may depend.
  */
 
-import { openScriptCopy } from '../../../daemon/project/script-copy.ts'
 import type { ScriptFolders } from '../../../daemon/project/script-folders.ts'
 import { type ModelProblem, modelError } from '../../../model/errors.ts'
 import type { EvaluateOptions } from '../../../model/learner.ts'
+import {
+  asStatisticsRequest,
+  type FeatureStatistics,
+  StatisticsRequest,
+} from '../../../model/trainer/feature-statistics.ts'
 import type { ScriptRunFacts } from '../../../model/trainer/messages.ts'
 import { startTrainer, type Trainer } from '../../../model/trainer/trainer.ts'
 import { type CodedError, isCodedError } from '../../../util/coded-error.ts'
@@ -58,6 +62,8 @@ export class MemberScript {
   readonly #divergence = new AbortController()
   readonly #signal: AbortSignal
   #trainer: Trainer | undefined
+  /** Those of this member's samples, if its script asks for common statistics. */
+  ownStatistics: FeatureStatistics | undefined
   #starting: Promise<unknown> = Promise.resolve()
 
   constructor(options: MemberScriptOptions) {
@@ -77,34 +83,40 @@ export class MemberScript {
     return [...ofScript.map(this.#options.folders.withOriginalPaths), ...this.#notes]
   }
 
-  /** Starts the script, in place of any earlier process. @throws SCENARIO_TRAINER_FAILED */
-  async start(): Promise<void> {
+  /**
+   * Starts the script, in place of any earlier process.
+   *
+   * @param statistics the path of the common statistics. Without it, a script that asks for them ends there
+   * @throws SCENARIO_TRAINER_FAILED
+   */
+  async start(statistics?: string): Promise<void> {
     const startMs = Math.max(minStartMs, this.#options.timeoutMs)
     const tooSlow = modelError({ code: 'MODEL_TRAINER_TOO_SLOW', seconds: startMs / 1000, awaited: 'hello' })
     const timer = setTimeout(() => this.#fail(tooSlow), startMs)
 
-    this.#starting = this.attempt(() => this.#replaceTrainer())
+    this.#starting = this.attempt(() => this.#replaceTrainer(statistics))
     await this.#starting.finally(() => clearTimeout(timer))
   }
 
-  async #replaceTrainer(): Promise<void> {
+  async #replaceTrainer(statistics: string | undefined): Promise<void> {
     const { command, folders, run, environment, timeoutMs } = this.#options
     await this.#trainer?.abort()
-    const place = { command: folders.commandOf(run.member, command), project: folders.folderOf(run.member) }
-    this.#trainer = await startTrainer({
-      command: place.command,
+    const script = await startTrainer({
+      command: folders.commandOf(run.member, command),
       run,
       environment,
       timeoutMs,
-      openCopy: () =>
-        openScriptCopy({ ...place, dataset: run.dataset, data: run.state, signal: this.#signal }),
+      statistics,
       log: silentLog,
       signal: this.#signal,
       onOutput: (line) => this.#keepLine(line),
       onFailure: (error) => this.#onFailure(error),
-    })
+    }).catch(asStatisticsRequest)
+    this.ownStatistics = script.ownStatistics
+    if (script instanceof StatisticsRequest) return
 
-    void this.#trainer.wantsToEnd.then(() =>
+    this.#trainer = script
+    void script.wantsToEnd.then(() =>
       this.#notes.add('The script asked for an early end, but simulated members take all rounds.'),
     )
   }

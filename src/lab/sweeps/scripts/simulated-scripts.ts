@@ -1,11 +1,12 @@
 /** The scripts of one simulated run. They are founded, checked and set up by the functions that daemons use. */
+
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { minMeasuredRounds, needsMeasuring } from '../../../agreement/measuring-round.ts'
 import { isLargeModel } from '../../../agreement/model-buffers.ts'
 import { daemonError } from '../../../daemon/errors.ts'
 import { foundingModel } from '../../../daemon/launch/founding-model.ts'
-import { withModelOf } from '../../../daemon/launch/up-trainer.ts'
+import { withModelOf, withOutline } from '../../../daemon/launch/up-trainer.ts'
 import { otherMemberWarning, requireSignedFacts } from '../../../daemon/learner/compare-stated-facts.ts'
 import { checkLearner } from '../../../daemon/learner/open-learner.ts'
 import { scriptFacts } from '../../../daemon/learner/script-facts.ts'
@@ -18,7 +19,8 @@ import {
 import { modelError } from '../../../model/errors.ts'
 import { type Learner, type StepsOptions, wrapLearner } from '../../../model/learner.ts'
 import { startPrivate } from '../../../model/private/own-learner.ts'
-import { encodeFeatureStatistics } from '../../../model/trainer/feature-statistics.ts'
+import { digestOfColumns, encodeFeatureStatistics } from '../../../model/trainer/feature-statistics.ts'
+import { startsJavaScript } from '../../../model/trainer/script-language.ts'
 import type { Trainer } from '../../../model/trainer/trainer.ts'
 import { withMomentumAt } from '../../../model/training/momentum.ts'
 import type { ProtocolPlan } from '../../../protocols/protocol.ts'
@@ -86,6 +88,7 @@ export class SimulatedScripts implements AsyncDisposable {
   async start(): Promise<ArmLearners> {
     await this.#createMembers()
     await Promise.all(this.#members.map((member) => member.start()))
+    await this.#startWithStatistics()
 
     const founder = this.member(0).trainer
     this.#swarm = withModelOf(await foundingModel(founder, this.#swarm, {}), this.#swarm)
@@ -94,7 +97,6 @@ export class SimulatedScripts implements AsyncDisposable {
 
     this.#compareFacts()
     this.#warnIfTooShortToMeasure(founder)
-    await this.#combineStatistics()
     const learners = await Promise.all(this.#members.map((_, position) => this.#openLearner(position)))
 
     const { layout, tables, dimension } = founder
@@ -189,24 +191,31 @@ export class SimulatedScripts implements AsyncDisposable {
       )
   }
 
-  async #combineStatistics(): Promise<void> {
-    const { settings } = this.#swarm
-    const ofMembers = this.#members.flatMap(({ trainer }) => trainer.ownStatistics ?? [])
+  /** Starts the scripts again that have asked for common statistics. */
+  async #startWithStatistics(): Promise<void> {
+    const first = this.member(0).ownStatistics
+    const { settings } = first ? withOutline(this.#swarm, digestOfColumns(first), false) : this.#swarm
+    const isJavaScript = startsJavaScript(this.#options.command)
+    for (const member of this.#members)
+      await member.attempt(() =>
+        checkScriptStatistics({ settings }, { ownStatistics: member.ownStatistics, isJavaScript }),
+      )
+
+    const ofMembers = this.#members.flatMap(({ ownStatistics }) => ownStatistics ?? [])
     const common = combineStatistics(ofMembers, settings, (sentence) => this.#warnings.push(sentence))
     if (common === undefined) return
 
     this.#warnings.push(...ofMembers.flatMap((own) => statisticsWarnings(own, common)))
     this.statistics = encodeFeatureStatistics(common)
     await writeFile(this.#statisticsPath, this.statistics)
+    await Promise.all(this.#members.map((member) => member.start(this.#statisticsPath)))
   }
 
   async #openLearner(position: number): Promise<Learner> {
     const { protocol, settings, plan } = this.#swarm
-    const member = this.member(position)
-    const { trainer } = member
+    const { trainer } = this.member(position)
 
     await trainer.load(this.#firstModel, { isLent: true })
-    await member.attempt(() => trainer.useStatistics(this.#statisticsPath))
 
     if (canBreakConstraints(this.#swarm)) trainer.watchConstraints()
     if (isProbed(this.#arm, position)) trainer.recordGradients()
@@ -228,7 +237,9 @@ export class SimulatedScripts implements AsyncDisposable {
   /** After a crash, the script starts again with its state directory. */
   #restart(position: number, dimension: number): Learner {
     const member = this.member(position)
-    const opening = member.start().then(() => this.#openLearner(position))
+    const opening = member
+      .start(this.statistics && this.#statisticsPath)
+      .then(() => this.#openLearner(position))
     opening.catch((error: unknown) => this.#options.failure.abort(error))
     return { ...pendingLearner(opening, dimension), size: () => member.trainer.size(), close: async () => {} }
   }

@@ -1,4 +1,5 @@
 /** Records all that the members of a private swarm send, before encryption, and names what covers each kind of message. */
+
 import assert from 'node:assert/strict'
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -43,6 +44,7 @@ const protocols: Readonly<Record<ProtocolName, string | null>> = {
   facts: null,
   'first-model': null,
   'feature-statistics': null,
+  'signed-model': null,
   datagram: null,
   results: null,
   scores: null,

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import type { z } from 'zod'
 import { startNoteSchema } from '../../../../src/daemon/attendance/start-notes.ts'
 import { globalChannel, ownChannel } from '../../../../src/daemon/run/score-channels.ts'
+import { signedModelSchema } from '../../../../src/daemon/start/signed-model.ts'
 import { publicationSchema } from '../../../../src/daemon/state/stored-scores.ts'
 import { figuresOfCases } from '../../../../src/data/class-figures.ts'
 import { decodeSummary } from '../../../../src/data/decode-facts.ts'
@@ -133,4 +134,5 @@ export const fuzz = oneOf(
     const gain = copy?.publication.gain
     if (gain) assert.doesNotMatch(drawGains([{ ...gain, metric: 'auc', name: 'site' }]), /NaN|Infinity/)
   }),
+  frame(signedModelSchema),
 )

@@ -11,6 +11,7 @@ test('a joiner knows its number in advance if the settings list exactly the memb
   }
   assert.deepEqual(numbers('b', 'Z', 'a'), [3, 4, 2])
   assert.deepEqual(numbers('b', 'founder', 'Z', 'a'), [3, 4, 2])
-  assert.deepEqual(numbers('b', 'Z', 'a', 'spare'), [2, 2, 2])
-  assert.equal(expectedNumber(settings, 'founder', 'b'), 2)
+  assert.deepEqual(numbers('b', 'Z', 'a', 'spare'), [undefined, undefined, undefined])
+  assert.equal(expectedNumber(settings, 'founder', 'b'), undefined)
+  assert.equal(expectedNumber({ ...settings, n: 2 }, 'founder', 'b'), 2)
 })

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import {
   fillStatisticsTensors,
   findStatisticsTensors,
-} from '../../../../src/model/trainer/statistics-tensors.ts'
+} from '../../../../src/daemon/learner/placeholder-tensors.ts'
 
 /** Returns the tensor of the swarm's first model, after a member whose two starts had `before` and `after` has filled it. */
 function filled(before: number[], after: number[], first = before): number[] {

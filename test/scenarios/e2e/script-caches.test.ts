@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs'
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { onLoopback } from '../../harness/medoid-process.ts'
+import { killAll, onLoopback } from '../../harness/medoid-process.ts'
 import { initScriptFile, MedoidProcess, readReport, temporaryDirectory, waitForStatus } from './daemons.ts'
 
 /** It keeps its prepared data in the folder of its first argument, and waits in its loop until `go` exists. */
@@ -12,7 +12,7 @@ const script = `import { appendFileSync, existsSync, readFileSync, writeFileSync
 import { setTimeout } from 'node:timers/promises'
 import * as medoid from '${new URL('../../../src/client.ts', import.meta.url)}'
 const [place, scales] = process.argv.slice(2)
-appendFileSync(import.meta.dirname + '/starts', process.env.MEDOID_MEMBER + '\\n')
+appendFileSync(import.meta.dirname + '/starts', medoid.member + '/' + medoid.members + '\\n')
 const rows = Array.from({ length: 20 }, (_, i) => [100 + (i % 2)])
 const mean = scales ? (await medoid.commonStatistics(rows, ['x'])).mean[0] : 0
 const cache = place + '/cache-' + medoid.name
@@ -64,16 +64,18 @@ async function startMembers(argumentsIn: (directory: string) => string, n = 3, f
   }
 }
 
-for (const place of ['"$MEDOID_STATE"', '.'])
+for (const place of ['"$MEDOID_STATE"', '.', 'SCRIPTS'])
   test(`a cache in ${place} has the partition that medoid members shows, and the common statistics`, async () => {
-    const { directory, data, finish } = await startMembers(() => `${place} scales`)
+    const { directory, data, finish } = await startMembers(
+      (scripts) => `${place.replace('SCRIPTS', `'${scripts}'`)} scales`,
+    )
     const [founder = ''] = data
     await waitForStatus(founder, ({ phase }) => phase === 'learning')
     const list = await new MedoidProcess(directory, 'members', '--data', founder).succeeds()
     const { used, reports } = await finish()
 
     assert.deepEqual(used.map(({ partition }) => partition).sort(), [1, 2, 3])
-    // Every site has the values 100 and 101. The placeholder is 0.
+    // Every site has the values 100 and 101.
     assert.deepEqual(
       used.map(({ mean }) => mean),
       [100.5, 100.5, 100.5],
@@ -87,17 +89,18 @@ test('each script starts once, with its own number, so a cache by an absolute pa
   const { used, reports } = await finish()
 
   assert.deepEqual(used.map(({ partition }) => partition).sort(), [1, 2, 3, 4, 5])
-  assert.equal((await readFile(join(directory, 'starts'), 'utf8')).split('\n').sort().join(''), '12345')
+  assert.equal(
+    (await readFile(join(directory, 'starts'), 'utf8')).trim().split('\n').sort().join(),
+    '1/5,2/5,3/5,4/5,5/5',
+  )
   for (const { scriptFunctions } of reports) assert.deepEqual(scriptFunctions, [])
 })
 
-test('a cache of placeholder statistics by an absolute path is refused before it is written', async () => {
+test("doctor refuses a cache of the member's own statistics by an absolute path", async () => {
   const { directory, origin, options } = await prepareSwarm((directory) => `'${directory}' scales`)
-  for (const command of ['up', 'doctor']) {
-    const refused = new MedoidProcess(await temporaryDirectory(), command, ...origin, ...options)
-    assert.notEqual(await refused.ended(), 0)
-    assert.match(refused.output + refused.errors, /CLIENT_LEFT_COPY/)
-  }
+  const refused = new MedoidProcess(await temporaryDirectory(), 'doctor', ...origin, ...options)
+  assert.notEqual(await refused.ended(), 0)
+  assert.match(refused.output + refused.errors, /CLIENT_LEFT_COPY/)
   assert.deepEqual((await readdir(directory)).sort(), ['starts', 'swarm.yaml', 'train.mjs'])
 })
 
@@ -109,6 +112,25 @@ test("doctor's trial leaves no cache in the working directory", async () => {
   assert.match(await new MedoidProcess(site, 'doctor', ...origin, ...options).succeeds(), /a round takes/)
   assert.deepEqual(await readdir(site), [])
 })
+
+for (const scales of ['', 'scales'])
+  test(`doctor guesses no number for a joiner${scales && ' that asks for statistics'}`, async () => {
+    const { directory, origin, options } = await prepareSwarm(() => `. ${scales}`)
+    await writeFile(join(directory, 'go'), '')
+    const founder = new MedoidProcess(await temporaryDirectory(), 'up', ...origin, ...options)
+    const invitation = await founder.invitation()
+    await writeFile(join(directory, 'starts'), '')
+
+    const output = await new MedoidProcess(
+      await temporaryDirectory(),
+      'doctor',
+      ...invitation,
+      ...options,
+    ).succeeds()
+    assert.match(output, /as the only member.*MEDOID_MEMBER.*a round takes/s)
+    assert.match(await readFile(join(directory, 'starts'), 'utf8'), /^(1\/1\n)+$/)
+    await killAll([founder])
+  })
 
 test('the provisional cache of an earlier release is refused, and stays', async () => {
   const { origin, options } = await prepareSwarm(() => '.')
