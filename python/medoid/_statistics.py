@@ -33,8 +33,8 @@ class Statistics(NamedTuple):
 
     #: The median of the members' means.
     mean: list[float]
-    #: The standard deviation within and between members, or 1 if that is 0. It is 1e29 if a column before the last
-    #: has one value at all members, and 1e30 if too few report it. Such a column then has no influence.
+    #: The standard deviation within and between members, or 1 if that is 0. It is 1e29 if the column has one value at
+    #: all members, and 1e30 if too few report it. Such a column then has no influence.
     std: list[float]
 
     def scaler(self, columns: Sequence[str] | None = None) -> Any:

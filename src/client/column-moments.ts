@@ -18,7 +18,7 @@ export interface ColumnMoments {
 export interface Statistics {
   /** The median of the members' means. */
   readonly mean: number[]
-  /** The standard deviation within and between members, or 1 if that is 0. It is 1e29 if a column before the last has one value at all members, and 1e30 if too few report it. Such a column then has no influence. */
+  /** The standard deviation within and between members, or 1 if that is 0. It is 1e29 if the column has one value at all members, and 1e30 if too few report it. Such a column then has no influence. */
   readonly std: number[]
 }
 

@@ -2,7 +2,7 @@
 
 import { rm } from 'node:fs/promises'
 import { resolve } from 'node:path'
-import { constantDeviation, isUnreported } from '../../data/common/common-moments.ts'
+import { isUnreported } from '../../data/common/common-moments.ts'
 import { type Minimum, summaryToSend } from '../../data/common/minimum-count.ts'
 import { scaleWarnings, unreportedReason } from '../../data/common/scale-warnings.ts'
 import { listSome } from '../../data/findings.ts'
@@ -161,11 +161,7 @@ export function statisticsWarnings(own: FeatureStatistics, common: FeatureStatis
 
 export function statisticsOfSummary({ numbers }: DataSummary, columns: string[]): FeatureStatistics {
   const moments = columns.map((_, i) => numbers.get(`${i}`) ?? { mean: 0, deviation: 0 })
-  // The last column may be the target, by whose deviation a program multiplies its predictions.
-  const std = moments.map(({ deviation }, i) =>
-    i === columns.length - 1 && deviation === constantDeviation ? 1 : deviation,
-  )
-  return { columns, mean: moments.map(({ mean }) => mean), std }
+  return { columns, mean: moments.map(({ mean }) => mean), std: moments.map(({ deviation }) => deviation) }
 }
 
 /** A column is dropped if too few members report it. */

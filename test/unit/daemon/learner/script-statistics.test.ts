@@ -26,12 +26,10 @@ test('neither an attacker nor a site without values moves a column out of the ho
   }
 })
 
-test("a script's column that was constant at all members has no influence, but the last may be the target", () => {
-  const constant = { columns: ['dose', 'target'], mean: [100, 7], std: [0, 0] }
-  const summaries = Array.from({ length: 4 }, () => summaryOfStatistics(constant))
-  const { mean, std } = statisticsOfSummary(combineSummaries(summaries, 1), constant.columns)
-  assert.ok(Math.abs((150 - Number(mean[0])) / Number(std[0])) < 1e-20)
-  assert.equal(0.25 * Number(std[1]) + Number(mean[1]), 7.25)
+test("a script's column that was constant at all members has no influence", () => {
+  const summaries = Array.from({ length: 4 }, () => site(100, 0))
+  const { mean, std } = statisticsOfSummary(combineSummaries(summaries, 1), own.columns)
+  assert.ok(Math.abs((150 - Number(mean[0])) / (Number(std[0]) || 1)) < 1e-20)
 })
 
 test('the widest table fits into a summary, and keeps the order of its columns', () => {
