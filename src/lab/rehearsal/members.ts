@@ -22,7 +22,7 @@ export interface RehearsalMember {
   readonly peer: PeerId
   /** The site, counted from 1. Members are in the roster in this order, and the first is the founder. */
   readonly number: number
-  /** The display name, such as `peer 1`. */
+  /** The display name, such as `member 1`. */
   readonly name: string
   readonly role: string
   /** The state directory. */

@@ -4,7 +4,7 @@ import type { DaemonStatus } from './status.ts'
 
 /** A peer whose status the page shows. */
 export interface WatchedPeer {
-  /** The displayed name, such as `peer 1`. */
+  /** The displayed name, such as `member 1`. */
   readonly name: string
   /** The last known status; absent before the first answer. */
   readonly status?: DaemonStatus | undefined
