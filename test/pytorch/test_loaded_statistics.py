@@ -1,6 +1,5 @@
 """A PyTorch model whose frozen parameters and buffers hold the common statistics, in a program that predicts."""
 
-import re
 from pathlib import Path
 
 import pytest
@@ -33,6 +32,7 @@ with medoid.join(model, measure, validate=lambda: measure()) as swarm:
 
 TRAINED = Statistics([50.0, 3.0], [10.0, 2.0])
 PLACEHOLDERS = Statistics([0.0, 0.0], [1.0, 1.0])
+PLACEHOLDERS_DIGEST = "d1e8b4a230a618ba8c97788ad574350db07603d315b574ad6ceb1be3b379bc2e"
 
 
 @pytest.mark.parametrize("protocol", [[], ["--learn=mda"]])
@@ -60,15 +60,10 @@ def test_frozen_statistics_are_checked_against_the_real_ones(
         assert warning_of(file, TRAINED) == ""
         assert "do not match" in warning_of(file, PLACEHOLDERS)
 
-    # 0.11.0 wrote the digest that the founder has signed, which is that of the placeholders.
+    # 0.11.0 wrote the digest of the frozen tensors with placeholders.
     file, earlier = tmp_path / "a/model.safetensors", tmp_path / "earlier.safetensors"
-    metadata = {"statistics": safe_open(file, "pt").metadata()["statistics"], "frozen": signed_digest(tmp_path / "a")}
+    metadata = {"statistics": safe_open(file, "pt").metadata()["statistics"], "frozen": PLACEHOLDERS_DIGEST}
     save_file(load_file(file), earlier, metadata)
     assert warning_of(earlier, TRAINED) == ""
     assert "only zeros and ones" in warning_of(earlier, PLACEHOLDERS)
     assert "do not match" in warning_of(earlier, Statistics([30.0, 3.0], TRAINED.std))
-
-
-def signed_digest(state: Path) -> str:
-    (digest,) = set(re.findall(r'frozen\\*":\\*"([0-9a-f]{64})', (state / "swarm.json").read_text()))
-    return str(digest)
