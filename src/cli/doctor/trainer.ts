@@ -115,7 +115,7 @@ export function reportRound(
   say(...judgeWaiting(swarm, ms, plan.sizes?.get(peer) ?? (settings.privacy ? 0 : trainer.size())))
 }
 
-const waits = 'the swarm waits that long'
+const waits = 'the swarm waits for such a round'
 
 /**
  * Says whether the other members wait for one whose round takes `ms` (docs/guides/outages.md).
@@ -142,7 +142,10 @@ export function judgeWaiting(swarm: ResolvedSwarm, ms: number, size = 0): Parame
   if (deadlineMs !== 'auto') {
     const deadline = `its deadline is ${formatMs(deadlineMs)}`
     if (ms <= deadlineMs) return ['ok', `${waits}: ${deadline}`]
-    return ['warning', `the swarm will not wait that long if the others are faster: ${deadline}. ${remedy}`]
+    return [
+      'warning',
+      `the swarm will not wait for such a round if the others are faster: ${deadline}. ${remedy}`,
+    ]
   }
   const usual = `${waits} if the others need at least ${formatMs(ms / tolerance)}`
   if (size > 0)
@@ -174,7 +177,7 @@ function judgeLimit(
   const problem =
     ms <= roundLimitMs
       ? 'the swarm leaves this member too little time to catch up after an outage'
-      : 'the swarm may not wait that long'
+      : 'the swarm may not wait for such a round'
   return ['warning', `${problem}: ${limit}. ${remedy}`]
 }
 

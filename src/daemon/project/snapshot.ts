@@ -63,6 +63,10 @@ const large = { files: 2_000, bytes: 500e6 }
 export const snapshotRoot = ({ scratch }: Pick<CopySource, 'scratch'>): string => join(scratch, 'snapshot')
 const planPath = (scratch: string) => join(scratch, 'plan.json')
 
+/** A project may contain the temporary folder. Another member's copy there has links to all that lies around it. */
+const isOtherCopy = (path: string, project: string) =>
+  /^medoid-copies-\w{6}$/.test(basename(path)) && !isWithin(path, project)
+
 /** @throws NoRoomForCopy */
 export async function takeSnapshot(directory: string, options: SnapshotOptions): Promise<Snapshot> {
   const { commands, copies, copiesAtOnce = copies, inputsBeforeMs, stateDirectory, print, signal } = options
@@ -73,7 +77,8 @@ export async function takeSnapshot(directory: string, options: SnapshotOptions):
   const temporary = await makeConfidentialDirectory('medoid-copies-', options.scratch)
   try {
     const scratch = await realpath(temporary.path)
-    const isOwn = (path: string) => path === scratch || options.isOwn?.(path) === true
+    const isOwn = (path: string) =>
+      path === scratch || isOtherCopy(path, project) || options.isOwn?.(path) === true
     const room = (linkedShareOfDisk * freeBytes(statfsSync(scratch))) / (1 + copiesAtOnce)
     const plan = await planCopy(project, {
       datasets,

@@ -223,7 +223,7 @@ const training = sections.training
 
 // To add a setting, give it bounds and a description here, or in settings/shared-settings.ts if scenarios have it too.
 // - It must be optional. Settings are part of the swarm's id, so a default here would change that of every stored swarm.
-//   Choose its value for new swarms in settings/defaults or swarm-defaults.ts.
+//   Choose its value for new swarms in settings/defaults, or in swarm-defaults.ts beside this file.
 // - If it has an effect only together with other settings, say so in settings/effects.ts.
 export const swarmSchema = z.strictObject({
   edition,

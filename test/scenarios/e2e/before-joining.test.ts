@@ -43,7 +43,7 @@ test('doctor trains one round of a script, and leaves nothing behind', async () 
   assert.deepEqual(errors, [])
   assert.match(
     text,
-    /^3 numbers .* cuda:3\na round takes .* for 12 samples\ntraffic: .*\nthe swarm waits that long/m,
+    /^3 numbers .* cuda:3\na round takes .* for 12 samples\ntraffic: .*\nthe swarm waits for such a round/m,
   )
   assert.match(text, /transfer takes about 0.3 s at 10 Mbit.* \d+ B on each link/)
   assert.match((await examine({ trainer })).text, /cuda:3\na round takes/)

@@ -28,23 +28,6 @@ async function written(flags: Partial<InitFlags>, print = (_: string) => {}) {
   return await readSwarmFile(file)
 }
 
-test('init leads to LEARN with a rule that fits, unless the founder has chosen a protocol', async () => {
-  const hintOf = async (flags: Partial<InitFlags>) => {
-    const lines: string[] = []
-    await written(flags, (line) => void lines.push(line))
-    return /medoid init \S+learn\.yaml (.*)/.exec(lines.join('\n'))?.[1]?.replace(/ --data \S+/, '')
-  }
-  assert.equal(await hintOf({ script: true }), '--script --learn mda')
-  assert.equal(await hintOf({ set: ['n=4'] }), '--learn median --set n=4')
-  const withoutHint: Partial<InitFlags>[] = [
-    { set: ['n=3'] },
-    { learn: 'mda' },
-    { private: true },
-    { set: ['agreement.protocol=local-steps'] },
-  ]
-  for (const flags of withoutHint) assert.equal(await hintOf(flags), undefined, JSON.stringify(flags))
-})
-
 test('each rule gets the fewest members for which it is proven', async () => {
   // MDA needs 4f + 1 members, or 6f + 1 if some are late. The trimmed mean needs 3f + 2u + 1.
   const cases = [

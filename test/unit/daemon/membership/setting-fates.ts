@@ -84,6 +84,8 @@ export const fates: Readonly<Record<string, Fate | readonly Fate[]>> = {
   'scriptModel.frozen': readAgain(digest('4'), 'private script'),
   'scriptModel.facts': readAgain({}, 'private script'),
   'scriptModel.statistics': readAgain(digest('5'), 'private script'),
+  'scriptModel.afterStatistics': readAgain(true, 'private script'),
+  'scriptModel.wishedTables': readAgain('auto', 'private script'),
   'continues.swarm': { value: digest('6'), afterRounds: derived, afterFrom: reset },
   'continues.run': { value: '7'.repeat(32), afterRounds: derived, afterFrom: reset },
   'continues.step': { value: 10, afterRounds: 30, afterFrom: reset },

@@ -46,6 +46,17 @@ test('the temporary state directory has the inputs, and no checkpoint or file of
   assert.equal(`${execSync(copy.command)}`, 'checkpoints\nimages\nsplits\n')
 })
 
+test("a copy leaves out another member's copy in the project, whose links lead everywhere", async (t) => {
+  const { project, at, write } = await makeProject(t)
+  const elsewhere = await makeProject(t)
+  elsewhere.write('private.txt')
+  write('tmp/medoid-copies-a1B2c3/plan.json')
+  fs.symlinkSync(elsewhere.project, at('tmp/medoid-copies-a1B2c3/neighbour'))
+
+  await using copy = await openScriptCopy({ command: 'find -L tmp -type f', project, dataset: undefined })
+  assert.equal(`${execSync(copy.command)}`, '')
+})
+
 test('large data beside the script are linked, but a result is copied, or there is no start', async (t) => {
   const { project, at, write, tick } = await makeProject(t)
   write('data/scans', 'x'.repeat(5000))

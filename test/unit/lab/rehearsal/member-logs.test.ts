@@ -43,7 +43,9 @@ test('a fault is shown once, whoever sees it later and however often', () => {
   first.warn('sent two messages', { ...fault, times: 3 })
   second.warn('sent two messages', fault)
   second.warn('sent two messages', { ...fault, peer: a.peer })
-  assert.deepEqual(logs.takeLines(), ['member 2: warning: MESH_EQUIVOCATION: sent two messages peer=member 1'])
+  assert.deepEqual(logs.takeLines(), [
+    'member 2: warning: MESH_EQUIVOCATION: sent two messages peer=member 1',
+  ])
 })
 
 test('failures of a script count until it trains again, also if they are alike', () => {
