@@ -123,7 +123,7 @@ export function synchronySchema({ maxMembers, late, deadlineMs }: SynchronyDefau
       ).default(late),
     ),
     deadlineMs: setting(
-      'How long members wait for missing ones (docs/guides/outages.md). With commitments, or under LEARN with timetable or roundLimitMs, it is the time for one exchange of vectors, which auto derives from minMbitPerSecond. In other swarms, it must cover the lag between members, and against attackers be four times the time to compute once and send twice. auto then follows the pace of the swarm, or is 10 s if the protocol lets no member return.',
+      'How long members wait for missing ones (docs/guides/outages.md). With commitments, or under LEARN with timetable or roundLimitMs, it is the time for one exchange of vectors, which auto derives from minMbitPerSecond. In other swarms, it must cover the lag between members, and against attackers be four times the time to compute once and send twice. auto then follows the pace of the swarm, or is 10 s if no member can return (liubei, two-server, btard, allreduce, the profile single).',
       describeAllowed(
         `auto or a whole number from 10 to ${day}`,
         z.union([z.literal('auto'), z.int().min(10).max(day)]),
