@@ -150,7 +150,7 @@ test("a rehearsal's page begins with its answers, has the export's names, and is
   assert.equal(advice.length, 2)
   for (const [, name = '', model, path] of advice) {
     const file = model === 'global' ? 'model.safetensors' : 'own.safetensors'
-    assert.equal(path, join(directory, '<b>out', name.replace(' ', '-'), file))
+    assert.equal(path, join(directory, '<b>out', name.replace('member ', 'peer-'), file))
     assert.ok((await readFile(`${path}`)).length > 0)
   }
 
