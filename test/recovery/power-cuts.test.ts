@@ -85,25 +85,29 @@ test('two members wait and skip nothing, three go on, and the fourth returns lat
     await swarm.finish()
   }))
 
-test('under learn, with a silent attacker and floors in two blocks, the honest members meet within ten deadlines', () =>
-  simulateDaemons(22, async (swarm) => {
-    await swarm.gather({ ...underLearn, training: { steps: 19 } }, 'silent')
-    await swarm.until(() => swarm.at(0).step === 8)
-    for (const machine of swarm.machines.slice(1)) machine.gradientMs = 1_000
-    await swarm.until(() => swarm.at(0).step === 9)
-    assert.deepEqual(
-      swarm.machines.map(({ step }) => step),
-      [9, 8, 8, 8],
-    )
-    for (const machine of swarm.machines) {
-      machine.cutPower()
-      machine.gradientMs = 80
-      machine.start()
-    }
-    await swarm.until(() => swarm.honest.every(({ step }) => step === 17), 10 * deadlineMs)
-    await swarm.learnTogether(swarm.honest)
-    await swarm.finish()
-  }))
+test('under learn, with a silent attacker and floors in two blocks, the honest members meet within ten deadlines', async () => {
+  // The network's delays decide whether one member enters the next block alone, so the test looks for such a seed.
+  let wasAlone = false
+  for (let seed = 1; seed <= 40 && !wasAlone; seed++)
+    await simulateDaemons(seed, async (swarm) => {
+      await swarm.gather({ ...underLearn, training: { steps: 19 } }, 'silent')
+      await swarm.until(() => swarm.at(0).step === 8)
+      for (const machine of swarm.machines.slice(1)) machine.gradientMs = 1_000
+      await swarm.until(() => swarm.honest.some(({ step }) => step === 9))
+      wasAlone = swarm.machines.filter(({ step }) => step === 9).length === 1
+      if (!wasAlone) return
+
+      for (const machine of swarm.machines) {
+        machine.cutPower()
+        machine.gradientMs = 80
+        machine.start()
+      }
+      await swarm.until(() => swarm.honest.every(({ step }) => step === 17), 10 * deadlineMs)
+      await swarm.learnTogether(swarm.honest)
+      await swarm.finish()
+    })
+  assert.ok(wasAlone, 'no seed has left one member alone in the next block')
+})
 
 test('a power cut in the last round does not round the trained model to few bits', () =>
   simulateDaemons(1, async (swarm) => {

@@ -1,9 +1,10 @@
 /** Votes on the roster across lost members and restarts. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { gradientFormatOf } from '../../src/agreement/gradients/format.ts'
 import { quadraticLearner } from '../../src/model/quadratic-learner.ts'
 import type { Machine } from '../virtual/machine.ts'
-import { simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
+import { founding, simulateDaemons, type VirtualSwarm } from '../virtual/swarm.ts'
 
 async function startCandidate(swarm: VirtualSwarm, through: Machine): Promise<Machine> {
   const candidate = await swarm.add()
@@ -94,11 +95,12 @@ test('LEARN with quantised gradients goes on after a member is replaced, whose p
     const center = Float32Array.from({ length: dimension }, (_, k) => 1 + Math.sin(k) / 2)
     swarm.createLearner = () => quadraticLearner({ center, schedule: { kind: 'constant', rate: 0.1 } })
     const agreement = { protocol: 'learn', rule: 'median', gradientBits: 1, equalModels: true } as const
-    const [lost, ...voters] = await swarm.gather({ model: dimension, agreement })
+    const settings = { model: dimension, agreement }
+    assert.ok(gradientFormatOf(founding(settings).swarm.plan), 'the gradients are quantised')
+    const [lost, ...voters] = await swarm.gather(settings)
     assert.ok(lost)
     for (const machine of swarm.machines) machine.gradientMs = 1_000
     await swarm.until(() => swarm.machines.every(({ step }) => step >= 4))
-    assert.match(lost.life.log, /about 1 bit/)
 
     lost.kill()
     const added = await startCandidate(swarm, swarm.at(1))

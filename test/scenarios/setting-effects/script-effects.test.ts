@@ -126,9 +126,9 @@ const trials: readonly (readonly [change: string, observe: Observer, base?: read
   ['limits.lingerMs=8000', outage, hurried],
 ]
 
-/** medoid writes these itself, to name a stored file, an earlier run or a study. Their own tests follow them. */
+/** medoid writes these itself, to name a stored file, an earlier run, a study or a model that is signed later. Their own tests follow them. */
 const bookkeeping =
-  /^(?:edition$|continues\.|studyRun\.|modelFile\.(?:sha256|facts)$|scriptModel\.(?:facts$|exact\.))/
+  /^(?:edition$|continues\.|studyRun\.|modelFile\.(?:sha256|facts)$|scriptModel\.(?:(?:facts|afterStatistics|wishedTables)$|exact\.))/
 
 const pathOf = (change: string) => change.slice(0, change.indexOf('='))
 

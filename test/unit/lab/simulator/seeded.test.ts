@@ -13,7 +13,7 @@ test('the error of a failing test names the seed and ends with the last lines of
   await assert.rejects(failing, ({ message }: Error) => {
     assert.match(
       message,
-      /^not as expected\nto repeat it: SEED=42 npx node --test test\/unit\/research\/simulator\/seeded.test.ts\n/,
+      /^not as expected\nto repeat it: SEED=42 npx node --test test\/unit\/lab\/simulator\/seeded.test.ts\n/,
     )
     assert.match(message, /\d+\.\d{3} p000>p001 p000 1\/note\/value\/2 0 4/)
     return true

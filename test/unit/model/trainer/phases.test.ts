@@ -176,8 +176,8 @@ save("joined"); swarm.receive(); train(); save("trained")`,
     /adds no noise/,
   )
   await checkAlone({ trainer: command }, { say() {}, signal })
-  const members = `${swarm.settings.n}`
-  assert.deepEqual(await saved(), [['check', members], ['doctor', members], 'joined'])
+  // Without a swarm, doctor guesses no partition.
+  assert.deepEqual(await saved(), [['check', `${swarm.settings.n}`], ['doctor', '1'], 'joined'])
 })
 
 test('a script whose wrapper drops the environment is ended, with the cause', withPython, async (t) => {
