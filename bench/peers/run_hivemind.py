@@ -54,6 +54,8 @@ def open_averager(compression: str, **options: Any) -> DecentralizedAverager:
 def run_site(compression: str, site: int, initial_peers: list[str]) -> None:
     # hivemind would leave its sockets in /tmp.
     P2P._UNIX_SOCKET_PREFIX = f"/unix{os.getcwd()}/"
+    # Two sites that dial each other at once from their listening ports both fail, and the all-reduce then hangs.
+    os.environ["LIBP2P_TCP_REUSEPORT"] = "false"
     dht = DHT(
         initial_peers,
         start=True,
