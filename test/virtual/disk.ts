@@ -71,6 +71,7 @@ export class VirtualDisk {
     readFile: async (path: string, encoding?: 'utf8') =>
       encoding ? this.#file(path).content.toString() : Buffer.from(this.#file(path).content),
     rm: (path: string) => this.#operate('rm', path, () => this.#files.delete(basename(path))),
+    unlink: (path: string) => this.#operate('rm', path, () => this.#files.delete(basename(path))),
     truncate: (path: string, length: number) =>
       this.#operate('truncate', path, () => {
         this.#file(path).content = this.#file(path).content.subarray(0, length)

@@ -154,10 +154,12 @@ function replaceDevices(replace: Replace, { network, disks }: VirtualSystem): vo
     const onConnection = args.find((arg) => typeof arg === 'function')
     return new VirtualServer(network, process).on('connection', (socket) => onConnection?.(socket))
   })
-  for (const name of Object.keys(new VirtualDisk('').calls))
+  // Virtual time runs on during a call of the real disk, so a seed would no longer determine the run.
+  const withoutEffect = ['access', 'chmod', 'lstat', 'mkdtemp', 'readlink', 'rmdir', 'utimes', 'writeFile']
+  for (const name of [...Object.keys(new VirtualDisk('').calls), ...withoutEffect])
     replace(files, name, async (_, path: string, ...args: unknown[]) => {
       const disk = disks.find(({ directory }) => `${path}/`.startsWith(`${directory}/`))
-      if (disk === undefined) throw systemError('ENOENT', path)
+      if (disk === undefined || withoutEffect.includes(name)) throw systemError('ENOENT', path)
       return Reflect.get(disk.calls, name)(path, ...args)
     })
   const { getBuiltinModule } = process
