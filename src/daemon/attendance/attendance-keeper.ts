@@ -10,6 +10,7 @@ import type { ResolvedSwarm } from '../../settings/swarm-file/resolve-swarm.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
 import type { Log } from '../../util/log.ts'
 import type { GatheredSwarm } from '../membership/gather-members.ts'
+import { logCompleteSwarm } from '../membership/show-members.ts'
 import { isMiss, type Mark } from '../status/member-history.ts'
 import type { StatusTracker } from '../status/status-tracker.ts'
 import { type AttendanceFile, openAttendanceFile } from './attendance-file.ts'
@@ -95,8 +96,7 @@ export class AttendanceKeeper {
     notes.send()
     const wasAdded = !membership.signed.roster.members.some(({ peer }) => peer === self)
     if (this.isLatecomer) log.info('the run has started without this member, which joins it now')
-    else if (absent.length === 0)
-      log.info('the swarm is complete', { members: members.length, role: tracker.role })
+    else if (absent.length === 0) logCompleteSwarm(log, members, tracker.role)
     else if (wasAdded) log.info('the members have admitted this member, which joins their run now')
     else log.info('starting without some members, which may join later', { absent: absent.join(',') })
     await waitForFollowers(waiting, () => wasAdded || this.isLatecomer)

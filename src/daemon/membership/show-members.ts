@@ -2,7 +2,8 @@
  * Tells a joiner's operator who will receive its updates. The founder chooses both the ids and their names, so only the
  * operator can check them. The ids are printed whole, because a key with a given ending is easy to make.
  */
-import type { PeerId } from '../../messaging/mesh.ts'
+import type { Member, PeerId } from '../../messaging/mesh.ts'
+import type { Log } from '../../util/log.ts'
 import type { KnownSwarm } from './find-swarm.ts'
 
 /** The log cuts a line after 1,024 characters, and a member with its name takes up to 116. */
@@ -32,4 +33,10 @@ export function countOthers(
 ): string {
   const others = [...new Set(peers)].filter((peer) => peer !== self && peer !== document.founder)
   return `${document.founder} (founder) and ${others.length} more, whose ids you can check with medoid members --all`
+}
+
+/** Names this member's role only if the protocol has several. */
+export function logCompleteSwarm(log: Log, members: readonly Member[], role: string): void {
+  const hasRoles = members.some((member) => member.role !== role)
+  log.info('the swarm is complete', { members: members.length, ...(hasRoles && { role }) })
 }

@@ -21,6 +21,7 @@ import type { KnownSwarm } from '../membership/find-swarm.ts'
 import { type GatheredSwarm, gatherMembers } from '../membership/gather-members.ts'
 import { RosterService } from '../membership/roster-service.ts'
 import { ScriptPartitions } from '../membership/script-partitions.ts'
+import { logCompleteSwarm } from '../membership/show-members.ts'
 import { warnBeforeAdmission } from '../start/check-settings.ts'
 import { admissionFault, type PeerContext } from '../start/open-peer.ts'
 import { openPrivacy } from '../start/open-privacy.ts'
@@ -187,8 +188,7 @@ async function admitMembers(
   const { members } = gathered.history.current
   tracker.setMembers(members)
   // Otherwise the roster may have absent members, for which `dialMembers` waits.
-  if (!allowsAbsence(swarm))
-    log.info('the swarm is complete', { members: members.length, role: tracker.role })
+  if (!allowsAbsence(swarm)) logCompleteSwarm(log, members, tracker.role)
   return gathered
 }
 
