@@ -8,6 +8,7 @@ import { readRunState } from '../daemon/state/run-state.ts'
 import { isInUse, makeStateDirectory, readMembership } from '../daemon/state/state-directory.ts'
 import type { PeerId } from '../messaging/mesh.ts'
 import { swarmIdOf } from '../peer/membership/swarm-document.ts'
+import { resultReporter } from '../results/dashboard/progress-line.ts'
 import type { SwarmSettings } from '../settings/swarm-file/swarm-schema.ts'
 import { reasonOf } from '../util/coded-error.ts'
 import { formatDuration } from '../util/format.ts'
@@ -79,6 +80,7 @@ class AttendedRun {
   readonly #role: RunRole
   readonly #paths: RunLaunch['paths']
   readonly #name: string
+  readonly #resultLine = resultReporter()
   #process: RunProcess | undefined
   /** When this supervisor first started the run's process, and with which code. */
   #firstStart: { readonly atMs: number; readonly code: string } | undefined
@@ -295,8 +297,10 @@ class AttendedRun {
   async #observe(process: RunProcess): Promise<string> {
     const status = await process.status()
     if (status === undefined) return this.#hasTakenAllSteps ? 'is ending' : 'is running'
-    const { phase, doing, waitingFor, stalled, startsInMs } = status
-    const { study, identity } = this.#site.options
+    const { phase, doing, waitingFor, stalled, startsInMs, evaluation } = status
+    const { study, identity, log } = this.#site.options
+    const result = this.#resultLine(evaluation, this.#settings.training.steps)
+    if (result !== undefined) log.info(`run ${this.#number}, round ${result}`)
     this.#hasTakenAllSteps ||= phase === 'done'
     this.#awaited = waitingFor.filter((peer) => peer !== identity.peer)
     if ((phase === 'admission' || stalled) && this.#awaited.length > 0) {

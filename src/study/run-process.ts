@@ -34,7 +34,7 @@ export interface RunProcess {
   exit(): RunExit | undefined
   /** Undefined while the process starts or ends. */
   status(): Promise<
-    Pick<DaemonStatus, 'phase' | 'doing' | 'waitingFor' | 'stalled' | 'startsInMs'> | undefined
+    Pick<DaemonStatus, 'phase' | 'doing' | 'waitingFor' | 'stalled' | 'startsInMs' | 'evaluation'> | undefined
   >
   /** Resolves once the process has ended. @param isPatient whether the script may finish its round */
   stop(isPatient: boolean): Promise<void>

@@ -46,8 +46,8 @@ export class PeerWatch implements Disposable {
   }
 
   showResult(evaluation: DaemonStatus['evaluation']): void {
-    const line = this.#resultLine(evaluation, this.#steps)
-    if (line !== undefined) this.#output.say(line)
+    const result = this.#resultLine(evaluation, this.#steps)
+    if (result !== undefined) this.#output.say(`round   ${result}`)
   }
 
   /** Leaves the status line as it is. */

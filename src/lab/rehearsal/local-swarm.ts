@@ -206,7 +206,7 @@ export class LocalSwarm implements AsyncDisposable {
     if (this.#isSummaryDue(named, performance.now())) screen.print(statusSummary(named))
     const [first] = statuses
     const result = first && this.#resultLine(first.evaluation, first.swarm.steps)
-    if (result !== undefined) screen.print(`${result} at ${members[0]?.name}`)
+    if (result !== undefined) screen.print(`round   ${result} at ${members[0]?.name}`)
   }
 
   #record({ number, name }: RehearsalMember, status: DaemonStatus): void {

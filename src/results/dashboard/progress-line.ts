@@ -70,7 +70,10 @@ export function progressFilter(): (status: DaemonStatus, nowMs: number) => boole
   }
 }
 
-/** Returns a function that gives a line for the first result in each tenth of a run. The closing lines have the last. */
+/**
+ * Returns a function that gives a text such as `4 of 20: accuracy 0.9312` for the first result in each tenth of a run's
+ * rounds. The closing lines have the last.
+ */
 export function resultReporter(): (
   evaluation: DaemonStatus['evaluation'],
   steps: number,
@@ -82,7 +85,7 @@ export function resultReporter(): (
     const result = evaluationText(evaluation)
     if (tenth <= lastTenth || result === notMeasured) return undefined
     lastTenth = tenth
-    return `round   ${evaluation.step} of ${steps}: ${result}`
+    return `${evaluation.step} of ${steps}: ${result}`
   }
 }
 

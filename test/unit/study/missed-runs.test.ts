@@ -309,6 +309,23 @@ test('a site says whether the run will start without the sites that it waits for
   )
 })
 
+test('a site logs the results of a run as it goes, each once', async (t) => {
+  const lines: string[] = []
+  const sites = await mockSites(t, tolerant, 'training.steps=20')
+  await sites.start(present, { log: { ...silentLog, info: (line) => lines.push(line) } })
+  await addRuns(sites.data('Bern'), { grid: {} })
+  const founder = await sites.until(() => sites.running('Bern'))
+  for (const step of [4, 8]) {
+    const evaluation = { step, accuracy: step / 10, loss: 1, samples: 9 }
+    founder.status = { phase: 'learning', doing: '', waitingFor: [], stalled: false, evaluation }
+    await sites.until(() => lines.some((line) => line.includes(`round ${step}`)))
+  }
+  assert.deepEqual(
+    lines.filter((line) => line.includes('accuracy')),
+    ['run 1, round 4 of 20: accuracy 0.4000', 'run 1, round 8 of 20: accuracy 0.8000'],
+  )
+})
+
 test('runs are flagged if only some of them learn from a column', async (t) => {
   const sites = await mockSites(t, tolerant)
   await sites.start(present, roomy)

@@ -97,7 +97,7 @@ test('a log gets one result for each tenth of the run, and leaves the last to th
   )
   assert.deepEqual(
     lines,
-    [1, 2, 3, 4, 5, 6, 7, 8, 9].map((tenth) => `round   ${tenth}0 of 100: accuracy 0.${tenth}000`),
+    [1, 2, 3, 4, 5, 6, 7, 8, 9].map((tenth) => `${tenth}0 of 100: accuracy 0.${tenth}000`),
   )
 })
 
