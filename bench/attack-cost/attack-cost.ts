@@ -9,8 +9,8 @@
  *
  * What a member sends includes the models that the attacker downloads. Whether a proof arrives before the rule is a race, so the benchmark
  * gives simulated members 100 ms or more for each computation, and links of about 10 ms. Where computing takes no time, splits last
- * longer, and the count is higher. The attacker with four versions lost that race in the table's run. In three further runs, members sent
- * 1.90 to 2.12 MB, and received up to 1.7 times the bytes. Received bytes include the samples of a forged model,
+ * longer, and the count is higher. So the row of the attacker with four versions
+ * varies most between runs. Received bytes include the samples of a forged model,
  * which the simulator does not count.
  */
 import { execFileSync } from 'node:child_process'
