@@ -113,7 +113,7 @@ export const dataSentences: Sentences<DataProblem> = {
     `${file} has no column "${printable(column, 80)}". Its columns are: ${printable(known.join(', '))}. Name the right column (--set data.target=NAME, or --swarm FILE). If the swarm requires this name, rename yours, or add an empty column if you have no such values.${known[0] === '1' ? ' Columns without a header are named by their position.' : ''}`,
   /** A table has another encoding than UTF-8. */
   DATA_WRONG_ENCODING: ({ file }) =>
-    `${file} is not text in UTF-8, or only a part of it is. ${saveAsUtf8}. Keep its name and the order of its rows.`,
+    `${file} is not text in UTF-8, or only a part of it is. ${saveAsUtf8}. The new file needs the same name and order of rows.`,
   /** A table needs the setting `data.decimal`. */
   DATA_AMBIGUOUS_NUMBER: ({ file, column, value }) =>
     `${printable(value, 80)} in the column "${printable(column, 80)}" of ${file} can have a decimal mark or a thousands mark, and the file does not show which. Set data.decimal to point or comma, or save the file without thousands marks and with another number of decimals.`,
