@@ -116,7 +116,7 @@ export const commandSentences: Sentences<CommandProblem> = {
     `The number of data sets is ${given}, and the number of members is ${members}. Repeat --dataset once for each member${servers === 0 ? ', or change n in the swarm file' : `. The servers come first (${servers}), and only measure the model on theirs`}.`,
   /** The swarm is too small for the rule of `--learn` and its f. */
   COMMAND_TOO_FEW_MEMBERS: ({ rule, n, f, needed, fitsMedian }) =>
-    `--learn ${rule} needs ${needed} members to withstand ${f} ${f === 1 ? 'attacker' : 'attackers'}, and the swarm has ${n}, the founder included. Add ${needed - n} more, or ${fitsMedian ? 'choose --learn median' : 'allow for fewer attackers (f)'}.`,
+    `--learn ${rule} needs ${needed} members to withstand ${f} ${f === 1 ? 'attacker' : 'attackers'}, and the swarm has ${n}, the founder included. Add ${needed - n} more, or ${fitsMedian ? 'choose --learn median' : 'allow for fewer attackers with --set f=N'}.`,
   /** A stress test's settings, code or data changed after its first runs. */
   COMMAND_INPUTS_CHANGED: ({ changed, out }) =>
     `The runs in ${out} cannot be compared with new ones, because ${printable(changed)} has changed. Start a new stress test with another --out.`,

@@ -32,6 +32,7 @@ import { equalWeightsNote } from './check.ts'
 import {
   admitOnly,
   badAdmission,
+  fewMembersNote,
   type InitFlags,
   repeatedAdmissions,
   statedIdleWarnings,
@@ -93,7 +94,8 @@ export async function initStudy(flags: InitStudyFlags, print: (line: string) => 
   print(`founder      ${founder}`)
   print(standing === 'proven' ? `proof        ${shortStanding(sentence, false)}` : `no proof     ${sentence}`)
   for (const line of toleranceLines(withListedSites(swarm), 13)) print(line)
-  for (const note of equalWeightsNote(swarm)) print(`note         ${note}`)
+  for (const note of [...fewMembersNote(swarm.settings, standing), ...equalWeightsNote(swarm)])
+    print(`note         ${note}`)
   for (const { message } of warnings) print(`warning      ${message}`)
   const exposure = await findExposure(keyPath(data))
   if (exposure !== undefined) print(`warning      ${exposure.message}`)

@@ -177,10 +177,7 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   if (exposure !== undefined) print(`warning      ${exposure.message}`)
   for (const warning of [editionWarning(draft), idleWaitWarning(founded)])
     if (warning !== undefined) print(`warning      ${warning.message}`)
-  if (standing !== 'proven' && settings.n <= 3 && settings.f > 0)
-    print(
-      'note         fewer than 4 members cannot outvote an attacker. If all trust each other, write f: 0 in the file, or pass --set f=0',
-    )
+  for (const note of fewMembersNote(settings, standing)) print(`note         ${note}`)
   const hasOwnLearner = isForScript || continuesScript
   const idle = hasOwnLearner
     ? statedIdleWarnings(swarm, assignments)
@@ -225,6 +222,11 @@ export async function init({ file, set, ...flags }: InitFlags, print: (line: str
   }
   if (settings.task.data === 'mnist' && trainer.length === 0)
     print('             with your own script, add --trainer COMMAND; init --script writes a file for that')
+}
+
+export function fewMembersNote({ n, f }: ResolvedSwarm['settings'], standing: string): string[] {
+  if (standing === 'proven' || n > 3 || f === 0) return []
+  return ['fewer than 4 members cannot outvote an attacker. If all trust each other, write f: 0 in the file']
 }
 
 /** Returns the unchecked settings from which `newSwarm` has made `swarm`. */
