@@ -479,7 +479,7 @@ export const daemonSentences: Sentences<DaemonProblem> = {
     `Round ${step} is stalled: fewer than ${least} members answer. ${missing.length === 0 ? '' : `Missing: ${missing.join(', ')}. `}Training resumes when they return.`,
   /** Warning: More members are disconnected than the proof allows. */
   DAEMON_TOO_FEW_PRESENT: ({ role, members, away, tolerated }) =>
-    `${away} of ${members} members with the role ${role} are disconnected, and at most ${tolerated} may be. Ask their operators to check their daemons and their networks. The proof does not hold until ${away - tolerated} of them ${away - tolerated === 1 ? 'is' : 'are'} back.`,
+    `${away} of ${members} ${role === 'peer' ? 'member' : role}s are disconnected, and at most ${tolerated} may be. Ask their operators to check their daemons and their networks. The proof does not hold until ${away - tolerated} of them ${away - tolerated === 1 ? 'is' : 'are'} back.`,
   /** Warning: An exchange missed too many members for the proof. Raise `synchrony.deadlineMs` or `synchrony.late`. */
   DAEMON_UNPROVEN_ROUND: ({ step, phase, late }) =>
     `Round ${step} went on without the ${phase}s of ${late} late ${late === 1 ? 'member' : 'members'}. That is normal while a member joins or restarts. If it keeps happening, medoid status shows which member misses rounds, and why. The proof covers this exchange only if late members, absent members and attackers together are at most f, which this member cannot check.`,

@@ -83,6 +83,15 @@ for (const [protocol, settings] of Object.entries(protocols))
           })
       })
 
+test('a member that is stopping does not warn of the others that have left', () =>
+  simulateDaemons(1, async (swarm) => {
+    prepareStops(swarm, paces.long)
+    await swarm.gather(protocols['LEARN with a timetable'])
+    await swarm.until(() => swarm.at(0).step === 3)
+    await stopAll(swarm, 0)
+    for (const { life } of swarm.machines) assert.doesNotMatch(life.log, /DAEMON_TOO_FEW_PRESENT/)
+  }))
+
 /** Stops all members in round 3 of LEARN, when only the two fast ones have sent their gradients. */
 async function stopInRoundThree(swarm: VirtualSwarm): Promise<void> {
   prepareStops(swarm, paces.long)

@@ -34,11 +34,11 @@ test('a majority ends the run with the current round, and fewer members do not',
     const [a, b, c, d] = await gather(swarm, { agreement: { serverOptimiser: 'none' } })
     assert.match(
       await a.members('end'),
-      /^1 of 3 members want to end the run; run at 2 more: .*members end$/m,
+      /^the end of the run has 1 of the 3 votes that it needs; run at 2 more: .*members end$/m,
     )
     await b.members('end')
     await swarm.learnTogether(swarm.machines)
-    assert.match(await d.members(), /2 of 3 members want to end the run/)
+    assert.match(await d.members(), /has 2 of the 3 votes/)
     await b.members('withdraw', 'end')
     await c.members('end')
     for (let i = 0; i < 3; i++) await swarm.learnTogether(swarm.machines)
@@ -57,7 +57,7 @@ test('a majority ends the run with the current round, and fewer members do not',
         status?.members.map(({ history }) => history?.counted),
         Array(4).fill(step),
       )
-      assert.doesNotMatch(life.log, / warn /)
+      assert.doesNotMatch(life.log, / warn |DAEMON_RETURNED/)
     }
     const model = a.disk.backUp().get('model.safetensors')
     a.start()

@@ -37,7 +37,7 @@ export interface PeerOutput {
 }
 
 /** Milestones that the live status line shows too. It also counts the repetitions of a fault. */
-const routine = /^(?:model written|the swarm is complete|ready to train with its own learner)$/
+const routine = /^(?:model written|the swarm is complete|ready to train your model)$/
 
 export function openPeerOutput(
   { json, logLevel, log: format }: OutputFlags,

@@ -152,7 +152,7 @@ function formatEnding({ ending }: DaemonStatus): string[] {
   if (ending === undefined) return []
   const { voters, needed, step } = ending
   if (step !== undefined) return [`decided: the run ends with round ${step}`]
-  const count = `${voters.length} of ${needed} members want to end the run`
+  const count = `the end of the run has ${voters.length} of the ${needed} votes that it needs`
   const next = `run at ${needed - voters.length} more: ${medoidCommand('members', 'end')}`
   return [`${count}; ${voters.length < needed ? next : 'it ends after the current round'}`]
 }

@@ -127,7 +127,7 @@ function openMembersLearner(run: MemberRun, term: Term, file: FileModel | undefi
 
 function logReady({ peer: { log }, swarm, tracker }: MemberRun, { learner, summary }: OpenedLearner): void {
   if (summary === undefined) {
-    log.info('ready to train with its own learner', { parameters: learner.dimension })
+    log.info('ready to train your model', { parameters: learner.dimension })
     return
   }
 

@@ -99,7 +99,7 @@ async function agree(
     cleanup,
   )
   tracker.setMembers(roster.members)
-  trackPresence(tracker, mesh, cleanup)
+  trackPresence(tracker, mesh, { cleanup, signal })
   await attendance?.waitToStart(swarm, mesh.members, signal)
 
   tracker.enterPhase('loading', 'agreeing on the data')

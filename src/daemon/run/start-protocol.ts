@@ -195,7 +195,7 @@ export function withoutOldMomentum(learner: Learner): Learner {
 
 /** Returns callbacks that update the log and the status while this peer waits for others or rejoins the run. */
 function recoveryReports(
-  { mesh, tracker, log, swarm, data, waiting, unreached, stop }: TrainOptions,
+  { mesh, tracker, log, swarm, data, waiting, unreached, stop, isEnded }: TrainOptions,
   wait: AgreementWait,
   stallAdvice: () => string | undefined,
 ) {
@@ -234,7 +234,8 @@ function recoveryReports(
       const next = keepsPositions ? Math.max(step, tracker.step + 1) : step
       const isEstimate = reason === 'estimated' && keepsPositions
       const returned = { step: shown(next), missed: catchUps, ...(isEstimate && { isEstimate }) }
-      if (step > first) {
+      // After an early end, all members begin the closing step in this way, although none was away.
+      if (step > first && !(isEnded && catchUps === 0)) {
         log.info(...logLineOf(daemonError({ code: 'DAEMON_RETURNED', ...returned })))
         tracker.histories.watchOwn(next, (cause) =>
           log.info(`this member has missed round ${shown(next)} after all: ${missTexts[cause]}`),

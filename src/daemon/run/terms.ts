@@ -8,7 +8,7 @@ import { canReturn } from '../../protocols/recovery-method.ts'
 import { maxAttackersByRole } from '../../protocols/roles.ts'
 import { swarmUnder } from '../../settings/swarm-file/resize-swarm.ts'
 import type { Cleanup } from '../../util/cleanup.ts'
-import { type Log, silentLog } from '../../util/log.ts'
+import { silentLog } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
 import { sharesHonestView } from '../learner/honest-view.ts'
 import type { KnownSwarm } from '../membership/find-swarm.ts'
@@ -68,13 +68,13 @@ async function openTerm(run: MemberRun): Promise<Term> {
 
   tracker.setDatagramSource(() => mesh.datagrams())
   rosters.setEvidenceSource(roster, () => mesh.evidence())
-  watchPresence(peer.log, swarm, tracker, mesh, cleanup)
+  watchPresence(peer, swarm, tracker, mesh, cleanup)
   return { roster, swarm, mesh, lifetime: { cleanup, signal: AbortSignal.any([peer.signal, outdated]) } }
 }
 
 /** Tells the status tracker which members are connected, until the roster changes or the run ends. */
 function watchPresence(
-  log: Log,
+  { log, signal }: MemberRun['peer'],
   swarm: KnownSwarm,
   tracker: StatusTracker,
   mesh: Mesh,
@@ -92,5 +92,5 @@ function watchPresence(
     }),
   )
 
-  trackPresence(tracker, mesh, cleanup)
+  trackPresence(tracker, mesh, { cleanup, signal })
 }

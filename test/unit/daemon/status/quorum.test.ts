@@ -39,7 +39,7 @@ test('the log says when too many members are disconnected, and when enough have 
   }
   await clock.until(watch())
   assert.deepEqual(written, [
-    `warn  DAEMON_TOO_FEW_PRESENT 2 of 4 members with the role peer are disconnected, and at most 1 may be. Ask their operators to check their daemons and their networks. The proof does not hold until 1 of them is back.`,
+    `warn  DAEMON_TOO_FEW_PRESENT 2 of 4 members are disconnected, and at most 1 may be. Ask their operators to check their daemons and their networks. The proof does not hold until 1 of them is back.`,
     'info  enough members are connected again for the guarantee',
   ])
   assert.deepEqual(met, [
@@ -71,12 +71,12 @@ test('each role has its own limit, and only disconnections during training count
   made.enterPhase('learning', 'starting')
   assert.match(
     written[0] ?? '',
-    /DAEMON_TOO_FEW_PRESENT 1 of 3 members with the role server are disconnected, and at most 0 may be/,
+    /DAEMON_TOO_FEW_PRESENT 1 of 3 servers are disconnected, and at most 0 may be/,
   )
   made.setPresent(new Set(['s1', 's2', 's3', 'w3']))
   assert.equal(written.length, 2)
   made.setPresent(new Set(['s1', 's2', 's3']))
-  assert.match(written[2] ?? '', /3 of 3 members with the role worker are disconnected, and at most 2 may be/)
+  assert.match(written[2] ?? '', /3 of 3 workers are disconnected, and at most 2 may be/)
   made.setPresent(new Set(members.map(({ peer }) => peer)))
   made.enterPhase('done', 'staying')
   made.setPresent(new Set(['s1']))
