@@ -228,7 +228,7 @@ test('a new file is read alike without its comments, also by a program that pars
 })
 
 test('too few members, and an empty file, get the remedy that fits', async () => {
-  assert.match((await run('three.yaml', ['n=3'])).printed, /--set f=0/)
+  assert.match((await run('three.yaml', ['n=3'])).printed, /write f: 0 in the file/)
   assert.throws(
     () => requireGuarantee(parseSwarmFile('\n'), false),
     (error) => {
