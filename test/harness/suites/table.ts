@@ -317,7 +317,7 @@ export const nightly: Readonly<Record<string, readonly string[]>> = {
     'test/scenarios/{cuda/provider,webgpu/webgpu,tensorflow/{native,client,measuring,private,replay,snippets}}.ts',
     'test/scenarios/{exports/table.py,hosts/{any-network,isolation}.ts,package/tutorial.ts}',
     'test/pytorch/{keras-on-tensorflow,oldest,versions,device/test_*.py,test_{apple,offloaded,package}.py}',
-    'test/unit/model/engines/cuda.test.ts',
+    'test/unit/{model/engines/cuda,daemon/project/package-managers}.test.ts',
   ],
   "the Python client's integrations and longer runs": [
     'test/pytorch/test_{flower*,*keras,lightning,local_ranks,opacus,torchrun,tracking,transformers,trees}.py',
@@ -330,6 +330,8 @@ export const nightly: Readonly<Record<string, readonly string[]>> = {
     'test/scenarios/e2e/{protocols,rehearse,reliable,resolved-once,script-inputs,script-model}.test.ts',
     'test/scenarios/e2e/{script-results,side-tasks,sites,stress,study-rehearsal,support,waiting}.test.ts',
     'test/scenarios/e2e/{loaded-statistics,own-corrections,sparse-columns}.test.ts',
+    'test/scenarios/e2e/{large-learn,learn-limit,page-answers,pooled-scores}.test.ts',
+    'test/scenarios/e2e/{script-caches,simulated-scripts}.test.ts',
     'test/scenarios/e2e/private/{messages,rehearsal,study-votes}.test.ts',
     'test/scenarios/{tutorials/library.test,hosts/deployment-tutorial}.ts',
     'test/unit/study/{channel,missed-runs,restored-founder,supervisors,membership/dishonest-founder}.test.ts',
@@ -339,7 +341,7 @@ export const nightly: Readonly<Record<string, readonly string[]>> = {
     'test/recovery/{disturbances,false-hellos,findings,floods,gathering,halted-members}.test.ts',
     'test/recovery/{hostile-returns,hour-rounds,late-updates,old-backups,open-votes,patience}.test.ts',
     'test/recovery/{pause,position-downloads,protocols,repeated-restarts,results,rosters}.test.ts',
-    'test/recovery/{skipped-rounds,virtual-memory}.test.ts',
+    'test/recovery/{forged-models,skipped-rounds,virtual-memory}.test.ts',
   ],
   'floods, relays and large swarms on sockets': [
     'test/unit/peer/{admission,datagrams-hostile,hostile,member-calls,no-blame}.test.ts',
