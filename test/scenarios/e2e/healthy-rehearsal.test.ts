@@ -17,7 +17,7 @@ const expectedLines = [
   /^round +\d+ of \d+: .* at member 1$/,
   /^models: /,
   /^round limit: /,
-  /^member(?: \d)? {2}/,
+  /^member(?: \d)?(?: {2}|$)/,
   /^All 4 members were honest; their models are equal\.$/,
 ]
 const linesOfScripts = [
