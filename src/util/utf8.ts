@@ -1,7 +1,7 @@
 /** Turns the bytes of a user's text file into text. medoid reads UTF-8, and guesses no other encoding. */
 
 export const saveAsUtf8 =
-  'Save it as UTF-8 ("CSV UTF-8" in Excel), or rename it to OLD and run iconv -f windows-1252 -t utf-8 OLD > FILE. Write -f utf-16 if the command file OLD says UTF-16'
+  'Save it as UTF-8 ("CSV UTF-8" in Excel), or rename it to OLD and run iconv -f windows-1252 -t utf-8 OLD > FILE. Write -f utf-16 if file --mime-encoding OLD reports utf-16'
 
 /** UTF-16 without a byte order mark can be valid UTF-8, in which every other character is zero. */
 const utf16 = /\0[^\0]\0/
