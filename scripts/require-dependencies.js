@@ -8,7 +8,7 @@ With --global, it may also have removed an earlier installation of medoid. In a 
 
     npm ci
     npm pack
-    npm install --global ./medoid-0.13.0.tgz
+    npm install --global ./medoid-0.14.0.tgz
 `)
   process.exit(1)
 }

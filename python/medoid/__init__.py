@@ -32,7 +32,7 @@ from ._swarm_seed import swarm_seed as _swarm_seed
 from ._write_guard import guard_copy as _guard_copy
 
 #: The package's version. `VERSION` is that of the protocol.
-__version__ = "0.13.0"
+__version__ = "0.14.0"
 
 #: The setting `seed`, which is equal at all members and not secret. Without medoid, it is 1.
 seed: int
