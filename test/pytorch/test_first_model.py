@@ -35,12 +35,15 @@ while swarm.receive():
 
 @pytest.mark.parametrize("weights", ["none", "w.safetensors"])
 def test_all_scripts_start_from_one_model_also_for_the_verdict(tmp_path, weights, preloaded):
-    (tmp_path / "train.py").write_text(SCRIPT)
+    # A rehearsed script must not write into its project, so the notes lie outside it.
+    project = tmp_path / "project"
+    project.mkdir()
+    (project / "train.py").write_text(SCRIPT)
     state = nn.Sequential(nn.Linear(2, 2), nn.BatchNorm1d(2)).to(torch.bfloat16).state_dict()
-    save_file(state, tmp_path / "w.safetensors")
-    medoid(tmp_path, "init", "s.yaml", "--set=n=2", "--set=f=0", "--set=training.steps=2", f"--set=weights={weights}")
+    save_file(state, project / "w.safetensors")
+    medoid(project, "init", "s.yaml", "--set=n=2", "--set=f=0", "--set=training.steps=2", f"--set=weights={weights}")
     options = [f"--trainer='{preloaded.torch()}' train.py '{tmp_path}'", "--no-page", "--baseline"]
-    done = medoid(tmp_path, "rehearse", "--swarm=s.yaml", *options)
+    done = medoid(project, "rehearse", "--swarm=s.yaml", *options)
     assert done.returncode == 0 and "no verdict" not in done.stdout, done
 
     def read(name):

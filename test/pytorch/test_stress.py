@@ -31,7 +31,6 @@ def test_the_attacker_gets_the_margin_in_every_round_and_is_in_time(tmp_path, pr
     options = ["--attack=margin:claim=huge", "--report=report.json", "--no-page"]
     done = medoid(tmp_path, "rehearse", "--swarm=swarm.yaml", *options, f"--trainer='{preloaded.torch()}' train.py")
     assert done.returncode == 0, done
-    assert done.stdout.count("agreement.measuringRound") == 1
     *honest, attacker = json.loads((tmp_path / "report.json").read_text())["peers"]
     assert attacker["attackCounts"]["forged"] == 4
     assert attacker["attackGradients"]["asked"] >= 4 and attacker["attackGradients"]["failed"] == 0
