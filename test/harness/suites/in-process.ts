@@ -30,6 +30,10 @@ syncBuiltinESMExports()
 
 const loading = Promise.withResolvers<void>()
 capturePromiseHook(() => before(() => loading.promise))
-for (const file of process.argv.slice(2)) await import(pathToFileURL(file).href)
-pausePromiseHook()
-loading.resolve()
+try {
+  for (const file of process.argv.slice(2)) await import(pathToFileURL(file).href)
+} finally {
+  // Otherwise a file that fails to load leaves the others' tests waiting for ever.
+  pausePromiseHook()
+  loading.resolve()
+}
