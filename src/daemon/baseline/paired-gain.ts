@@ -39,6 +39,9 @@ export function uncertaintyOf(a: Influences, b: Influences): Uncertainty {
   const fewest = Math.min(...strata.map(({ length }) => length))
   if (variance === 0 && fewest < minUnanimous)
     return { standardError: 1 / (fewest * strata.length), degrees: 1 }
+  // What none of n cases shows may still occur in a share of 3 / n, which is about two standard errors.
+  if (differences.every((difference) => difference === 0))
+    return { standardError: 1.5 / fewest, degrees: fewest - 1 }
 
   const degrees = spread > 0 ? Math.floor(variance ** 2 / spread + 1e-6) : 1
   return { standardError: Math.sqrt(variance), degrees }

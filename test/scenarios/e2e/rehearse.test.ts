@@ -131,7 +131,10 @@ test('a model file beside the swarm file is trained, and a swarm of one does exa
   assert.deepEqual([verdict?.samples, verdict?.together.accuracy, verdict?.together.loss], [20, 1, loss])
   assert.deepEqual(verdict?.alone, verdict?.together)
   assert.deepEqual([verdict?.mostFrequent?.class, verdict?.mostFrequent?.accuracy], ['well', 13 / 20])
-  assert.match(rehearsal.output, /^The swarm did not help member 1: training alone has the same accuracy\.$/m)
+  assert.match(
+    rehearsal.output,
+    /^The swarm may not have helped member 1: training alone has the same accuracy,/m,
+  )
 })
 
 test('a founder that a signal ends while it starts is reported, and nobody waits for it', async () => {

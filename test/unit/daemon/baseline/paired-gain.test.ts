@@ -140,6 +140,22 @@ test('between equally good models, at most 7 of 100 verdicts claim a clear diffe
   assert.ok(clearShare([190, 40], [0.3, 1.5, 0.3], 20) > 0.5, 'a real gain is found')
 })
 
+test('two models that agree on all cases may differ on as many as the exact binomial bound allows', () => {
+  for (const count of [20, 100, 2000]) {
+    const labels = Array.from({ length: count }, (_, i) => i % 2)
+    const model = scoredResult(
+      labels,
+      labels.flatMap((label, i) => [0, (i % 5 === 0 ? -1 : 1) * (2 * label - 1)]),
+    )
+    // Clopper and Pearson's upper limit for a share that was never observed.
+    const bound = 1 - 0.05 ** (1 / count)
+    const [low, high] = compare('accuracy', model, model).interval ?? assert.fail('no interval')
+
+    assert.equal(low, -high)
+    assert.ok(high > 0.98 * bound && high < 1.2 * bound, `${high} against ${bound}`)
+  }
+})
+
 test('two models that agree on a single positive case are not certainly equal', () => {
   const labels = Array.from({ length: 200 }, (_, i) => Number(i === 0))
   const ranker = (slope: number) =>

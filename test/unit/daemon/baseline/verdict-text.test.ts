@@ -148,7 +148,7 @@ test('test samples of one class give no verdict, and a computed loss never repla
 test('a metric that contradicts the verdict is named', () => {
   assert.equal(
     sentenceOf(ranker(8), ranker(4), {}, 'accuracy').replace(/ \(.*?\)/g, ''),
-    'The swarm did not help A: training alone has the same accuracy. But the global model is clearly better by the loss and the auc.',
+    'The swarm may not have helped A: training alone has the same accuracy, but 1000 test samples are too few to rule out chance. But the global model is clearly better by the loss and the auc.',
   )
   assert.match(
     sentenceOf(
