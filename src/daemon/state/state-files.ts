@@ -219,7 +219,7 @@ export const stateFiles = {
   'medoid-*.crc32': { about: 'the checksum of a file whose bytes must be equal at all members' },
   'script-left': { about: 'empty; marks a script that went on after a `break`' },
   'overwritten-*': {
-    about: "up to 0.13.0: copies of a script's files that it overwrote while it trained alone",
+    about: "from an earlier release: copies of a script's files that it overwrote while it trained alone",
   },
   'medoid-started.json': {
     about: "the time of the script's first start, by which medoid distinguishes its outputs from its inputs",
@@ -227,19 +227,19 @@ export const stateFiles = {
   'medoid-samples.json': { about: 'the `samples` with which the script has trained in the swarm' },
   'medoid-backup-*': {
     about:
-      "up to 0.13.0: backups of a script's files from a baseline that was killed (`MODEL_TRAINER_OLD_BACKUP`)",
+      "from an earlier release: backups of a script's files from a baseline that was killed (`MODEL_TRAINER_OLD_BACKUP`)",
   },
   'medoid-provisional.json': {
     about:
-      'up to 0.13.0: the files that a script created before it knew its partition and the common statistics',
+      'from an earlier release: the files that a script created before it knew its partition and the common statistics',
   },
   'medoid-first-start-*': {
     about:
-      'up to 0.13.0: files that a script created before it knew its partition or the common statistics. medoid does not need them',
+      'from an earlier release: files that a script created before it knew its partition or the common statistics. medoid does not need them',
   },
   'medoid-second-run-*': {
     about:
-      'up to 0.13.0: the versions of files that a script wrote outside the swarm. They are never private',
+      'from an earlier release: the versions of files that a script wrote outside the swarm. They are never private',
   },
   'data-facts.json': {
     about: 'the [facts about the data](docs/guides/data.md) that all members share',
