@@ -64,6 +64,8 @@ export class SavedRounds implements RoundSaver {
   #saved: Pick<StoredRound, 'step' | 'earlier' | 'untrained'> | undefined
   /** The latest round, unless this member could not go on in it. */
   #round: BegunRound | undefined
+  /** The last round that has ended unsaved. Its messages stay in memory, because a stop must save them too. */
+  #keptStep: Step | undefined
   #positionsStep: Step | undefined
   /** The last round that is saved from its start. */
   #savesUntil: Step | undefined
@@ -97,7 +99,7 @@ export class SavedRounds implements RoundSaver {
     this.#savesUntil ??= round.step
     const isExpectedLong = round.step <= this.#savesUntil
     return this.#inTurn(async () => {
-      if (!this.isSaving) this.#messages.forgetBefore(round.step)
+      if (!this.isSaving && this.#keptStep !== round.step - 1) this.#messages.forgetBefore(round.step)
       const canSave = round.step <= steps && round.step >= this.#messages.since && hasModelOf(round.step - 1)
       this.#round = canSave ? round : undefined
       if (!canSave) await this.#remove()
@@ -107,16 +109,18 @@ export class SavedRounds implements RoundSaver {
   }
 
   endExchange(round: BegunRound): Promise<void> {
-    const { steps, clock } = this.#options
+    const { data, steps, clock } = this.#options
     const roundMs = clock.now() - (this.#roundSince ?? 0) - this.#savingMs
     if (roundMs >= this.#cost.shortestSavedMs) this.#savesUntil = round.step + roundsAfterLong
     this.#roundSince = clock.now()
     this.#savingMs = 0
     this.#timer?.abort()
     return this.#inTurn(async () => {
-      if (!this.isSaving || round.step === steps) return
-      if (round.step < (this.#savesUntil ?? 0)) await this.#savePositions(round, round.step)
-      else await this.#remove()
+      if (round.step === steps || this.#round === undefined) return
+      if (this.isSaving && round.step < (this.#savesUntil ?? 0)) return this.#savePositions(round, round.step)
+      await this.#messages.keepInMemory(round.step, data)
+      this.#keptStep = round.step
+      if (this.isSaving) await this.#removeFiles()
     })
   }
 
@@ -142,7 +146,10 @@ export class SavedRounds implements RoundSaver {
     this.#timer?.abort()
     this.#savesUntil = undefined
     this.#round = undefined
-    return this.#inTurn(() => this.#remove())
+    return this.#inTurn(() => {
+      this.#messages.forgetBefore((this.#keptStep ?? 0) + 1)
+      return this.#remove()
+    })
   }
 
   /** Resolves when nothing more is written. The files stay. */
@@ -215,8 +222,12 @@ export class SavedRounds implements RoundSaver {
 
   async #remove(): Promise<void> {
     if (!this.isSaving && this.#positionsStep === undefined) return
-    await removeSavedRound(this.#options.data)
+    await this.#removeFiles()
     this.#messages.forgetBefore(this.#messages.newestStep + 1)
+  }
+
+  async #removeFiles(): Promise<void> {
+    await removeSavedRound(this.#options.data)
     this.#saved = undefined
     this.#positionsStep = undefined
   }

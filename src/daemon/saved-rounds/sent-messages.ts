@@ -3,7 +3,8 @@
 import type { Step, Tag } from '../../messaging/mesh.ts'
 import { formatTag } from '../../messaging/tag.ts'
 import type { NewMessage } from '../../protocols/round-saver.ts'
-import { type StoredMessage, type StoredRound, writePayload } from './round-file.ts'
+import { copyBytes } from '../../util/typed-array.ts'
+import { readPayload, type StoredMessage, type StoredRound, writePayload } from './round-file.ts'
 
 export class SentMessages {
   /** The first step of which no message is forgotten. */
@@ -42,6 +43,17 @@ export class SentMessages {
     const old = [...this.#messages.values()].filter(({ tag }) => tag.step < step)
     for (const { tag } of old) this.#messages.delete(formatTag(tag))
     return old.filter((message) => 'payload' in message)
+  }
+
+  /** Forgets the messages before `step`, and copies the others, so that their files and their callers' memory can go. */
+  async keepInMemory(step: Step, data: string): Promise<void> {
+    this.forgetBefore(step)
+    for (const [key, message] of this.#messages) {
+      const { tag, isOffer } = message
+      const bytes = 'bytes' in message ? copyBytes(message.bytes) : await readPayload(data, message)
+      if (bytes === undefined) this.forgetBefore(tag.step + 1)
+      else this.#messages.set(key, { tag, isOffer, bytes })
+    }
   }
 
   /** Writes the new payloads to the state directory `data`. Returns all messages, for the round's file. */

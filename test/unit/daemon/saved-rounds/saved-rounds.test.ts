@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs'
 import { mkdir, readdir } from 'node:fs/promises'
 import { test } from 'node:test'
 import { openPositions } from '../../../../src/daemon/saved-rounds/positions-file.ts'
-import { payloadPath, roundFile } from '../../../../src/daemon/saved-rounds/round-file.ts'
+import { payloadPath, readPayload, roundFile } from '../../../../src/daemon/saved-rounds/round-file.ts'
 import type { SavedRounds } from '../../../../src/daemon/saved-rounds/saved-rounds.ts'
 import { begun, commitOf, openStateDirectory, updateOf } from './state-directory.ts'
 
@@ -112,4 +112,39 @@ test('a discarded round is gone, and is not saved again without the messages tha
   await rounds.discard()
   await rounds.beginRound(begun(5))
   assert.deepEqual(await savedFiles(data), [])
+})
+
+// A process saves its first round, so round 6 follows a saved round, and round 7 an unsaved one.
+for (const step of [6, 7])
+  test(`a stop in the short round ${step} also saves the round before, which others may lack`, async (t) => {
+    const { data, start } = await openStateDirectory(t)
+    const rounds = start()
+    const update = updateOf(step - 1)
+    if (step === 7) await playRound(rounds, 5)
+    await rounds.beginRound(begun(step - 1))
+    await rounds.store([commitOf(step - 1), update])
+    await rounds.endExchange(begun(step - 1))
+    // The next round reuses this memory.
+    update.bytes.fill(0)
+    await rounds.beginRound(begun(step))
+    assert.deepEqual(await savedFiles(data), [])
+    await rounds.save()
+
+    const { since, messages } = (await roundFile(data).read()) ?? assert.fail()
+    assert.equal(since, step - 1)
+    assert.deepEqual(await Promise.all(messages.map((message) => readPayload(data, message))), [
+      commitOf(step - 1).bytes,
+      updateOf(step - 1).bytes,
+    ])
+  })
+
+test('a stop saves nothing of an earlier round that was interrupted', async (t) => {
+  const { data, start } = await openStateDirectory(t)
+  const rounds = start()
+  await playRound(rounds, 5)
+  await rounds.beginRound(begun(6))
+  await rounds.store([commitOf(6), updateOf(6)])
+  await rounds.beginRound(begun(7))
+  await rounds.save()
+  assert.deepEqual([(await roundFile(data).read())?.since, await storedTags(data)], [7, []])
 })
