@@ -18,6 +18,7 @@ import {
   idleAttackWarnings,
   idleModelWarnings,
 } from '../../settings/swarm-file/idle-settings.ts'
+import { missingClampWarning } from '../../settings/swarm-file/missing-clamp.ts'
 import { checkPrivateSwarm } from '../../settings/swarm-file/private-swarm.ts'
 import { assessSwarm, type ResolvedSwarm } from '../../settings/swarm-file/resolve-swarm.ts'
 import type { CodedError } from '../../util/coded-error.ts'
@@ -201,7 +202,7 @@ function logPhases(log: Log, protocol: string, { phases }: Guarantee): void {
 
 function warnOfWeakTraining(swarm: KnownSwarm, options: CheckedOptions): void {
   const { attack, log } = options
-  logWarnings(log, [fewRoundsWarning(swarm), hardMaskWarning(swarm)])
+  logWarnings(log, [fewRoundsWarning(swarm), hardMaskWarning(swarm), missingClampWarning(swarm)])
 
   if (bringsLearner(options) && attack?.kind.poison !== undefined)
     log.warn(
