@@ -86,6 +86,22 @@ for (const protocol of ['local-steps', 'learn'])
       for (const machine of swarm.machines) assert.deepEqual(resultsAt(machine), results)
     }))
 
+test('a directory that 0.13.0 has used reveals no class sizes of the training data', (t) =>
+  simulateDaemons(1, async (swarm) => {
+    const offers = watchOffers(t)
+    const calibration = { offsets: [Math.log(0.2), Math.log(0.8)], trainedSizes: [100, 400] }
+    await startAll(swarm, (machine, i) => {
+      giveCases(machine, { ...(sites[i] ?? assert.fail()), ...calibration }, publishing)
+      const format = Buffer.from('{"format":4,"medoid":"0.13.0"}')
+      if (i === 0) machine.disk.restore(machine.disk.backUp().set('format.json', format))
+    })
+    await swarm.finish()
+
+    const calibrated = offers.filter(({ report }) => report.groups.flat().some((group) => group.calibrated))
+    assert.deepEqual([offers.length, calibrated.length], [4, 3])
+    assert.equal(resultsAt(swarm.at(0))?.classes[0]?.calibration?.sites.length, 3)
+  }))
+
 test('a restart with other test data repeats the first report, and one with a new flag adds its own', (t) =>
   simulateDaemons(1, async (swarm) => {
     const offers = watchOffers(t)

@@ -276,7 +276,7 @@ export function declareUp(program: Command, { signal, setGraceMs, outliveOutput 
     .option('--no-publish-metrics', 'stop sharing metrics and findings, after a start with --publish-metrics')
     .option(
       '--publish-scores',
-      "share grouped scores of the final model on this member's test data, once, for the AUC and ROC curve of all sites",
+      "share grouped scores of the final model on this member's test data, once, for the AUC and ROC curve of all sites. Without a script, they reveal the class sizes of the training data",
     )
     .option('--no-publish-scores', 'share no scores, after a start with --publish-scores')
     .option(

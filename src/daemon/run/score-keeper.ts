@@ -22,6 +22,7 @@ import { logLineOf } from '../../util/log.ts'
 import { daemonError } from '../errors.ts'
 import { findSetAside } from '../state/damage/damaged-files.ts'
 import { isPresent } from '../state/damage/unreadable-file.ts'
+import { isUpgraded } from '../state/format.ts'
 import { statePath } from '../state/state-files.ts'
 import type { JsonFile } from '../state/stored-file.ts'
 import {
@@ -67,6 +68,8 @@ export class ScoreKeeper {
   #earlierSizes: StoredScores['earlierSizes'] = []
   #allScores: StoredSiteScores | undefined
   /** Whether the file of an earlier process is damaged, so that this member may have published already. */
+  /** A consent to `--publish-scores` from 0.13.0 or earlier did not cover the class sizes of the training data. */
+  #hidesTrainedSizes = false
   #hasLostFile = false
   #hasNewReport = false
   /** This member's report, with the sentence about its withheld cases, while it could not be stored. */
@@ -92,6 +95,7 @@ export class ScoreKeeper {
   async open(): Promise<void> {
     const { peer, privacy } = this.#member
     if (privacy !== undefined) return
+    this.#hidesTrainedSizes = await isUpgraded(peer.data)
     const stored = await this.#file.read()
     this.#hasLostFile =
       (stored === undefined && isPresent(statePath(peer.data, scoresName))) ||
@@ -262,7 +266,8 @@ export class ScoreKeeper {
     const obstacle = this.#hasLostFile ? lostRecord : whyUnscored(evaluation)
     if (obstacle !== undefined || cases === undefined) return this.#warn(obstacle ?? noEvaluation)
 
-    const report = groupScores(cases, this.#minCount)
+    const shown = this.#hidesTrainedSizes ? { ...cases, trainedSizes: undefined } : cases
+    const report = groupScores(shown, this.#minCount)
     const similarity = whyTooSimilar(report, this.#sizesWith(this.#second.own?.report), this.#minCount)
     if (similarity !== undefined) return this.#warn(similarity)
 

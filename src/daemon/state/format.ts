@@ -12,7 +12,12 @@ import { parseJson, readIfExists } from './stored-file.ts'
 /** Raise this number when an older medoid would misread a stored file, or would do harm by ignoring one. */
 export const stateFormat = 5
 
-const formatSchema = z.object({ format: z.int().positive(), medoid: z.string().max(64) })
+const formatSchema = z.object({
+  format: z.int().positive(),
+  medoid: z.string().max(64),
+  /** The format that the directory named before. */
+  upgradedFrom: z.int().optional(),
+})
 const formatPath = (data: string) => statePath(data, 'format.json')
 
 /**
@@ -21,17 +26,28 @@ const formatPath = (data: string) => statePath(data, 'format.json')
  * @throws DAEMON_UNKNOWN_FORMAT if this medoid cannot read the directory
  */
 export async function checkStateFormat(data: string): Promise<number | undefined> {
+  return (await readFormat(data))?.format
+}
+
+/** Whether a release with an earlier format has used the directory. @throws DAEMON_UNKNOWN_FORMAT */
+export async function isUpgraded(data: string): Promise<boolean> {
+  return (await readFormat(data))?.upgradedFrom !== undefined
+}
+
+async function readFormat(data: string): Promise<z.infer<typeof formatSchema> | undefined> {
   const text = await readIfExists(formatPath(data))
   if (text === undefined) return undefined
   const { data: stored } = formatSchema.safeParse(parseJson(text))
-  if (stored !== undefined && stored.format <= stateFormat) return stored.format
+  if (stored !== undefined && stored.format <= stateFormat) return stored
   throw stateError({ code: 'DAEMON_UNKNOWN_FORMAT', data, stored, newest: stateFormat })
 }
 
 /** Records the current format. The caller must hold the directory's lock. @throws DAEMON_UNKNOWN_FORMAT */
 export async function recordStateFormat(data: string): Promise<void> {
-  if ((await checkStateFormat(data)) === stateFormat) return
-  await writeFileAtomic(formatPath(data), JSON.stringify({ format: stateFormat, medoid: medoidVersion() }))
+  const upgradedFrom = await checkStateFormat(data)
+  if (upgradedFrom === stateFormat) return
+  const record = { format: stateFormat, medoid: medoidVersion(), upgradedFrom }
+  await writeFileAtomic(formatPath(data), JSON.stringify(record))
 }
 
 export function medoidVersion(): string {

@@ -83,7 +83,7 @@ export function calibrationSentences({ classes, sites, source, needsCalibration 
     if (source === 'outdated') return []
     return [
       needsCalibration
-        ? 'There is no pooled calibration, because it needs two sites that withhold no case, and whose training data reach the minimum count in each class.'
+        ? 'There is no pooled calibration, because it needs two sites that withhold no case, and that may reveal the class sizes of their training data.'
         : 'There is no pooled calibration, because it needs two sites that withhold no case.',
     ]
   }
