@@ -33,6 +33,10 @@ export async function drawComparison(
   return (await Promise.all(pictures)).flatMap(({ name, svg }) => (svg === undefined ? [] : [{ name, svg }]))
 }
 
+/** Whether `fileName` is that of a picture of `drawComparison`. */
+export const isComparisonPicture = (fileName: string): boolean =>
+  /^(?:accuracy|error|traffic|time)-f\d+\.svg$/.test(fileName)
+
 /** Draws accuracies as a heatmap. Returns undefined if there is nothing to draw. */
 function drawAccuracy(
   scenario: Scenario,

@@ -11,7 +11,7 @@ import type { ArmSettings } from '../scenarios/scenario-schema.ts'
 export function correctionOf(settings: ArmSettings): string | undefined {
   if (settings.trainer !== undefined) return "medoid up to 0.13.0 let the members' scripts share one folder"
   if (settings.agreement.gradientBits === 4)
-    return 'medoid up to 0.13.0 sent 4 bits in place of rotated signs'
+    return 'medoid up to 0.13.0 lacked the rotated signs that all but small models now use'
   const { attacks, protocol } = resolveArm(settings)
   const poisons = attacks.values().some(({ poison }) => poison !== undefined)
   if (poisons && settings.task.data === 'quadratic')

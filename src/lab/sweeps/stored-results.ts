@@ -115,6 +115,9 @@ function suspectsOf({ settings }: Run): string[] {
 function reasonToRepeat(runs: readonly Run[]): string {
   const suspects = [...new Set(runs.flatMap(suspectsOf))]
   const corrections = new Set(runs.map(({ settings }) => correctionOf(settings)))
-  const change = suspects.length > 0 ? `${suspects.join(', ')} or the settings may have changed` : undefined
+  const change =
+    suspects.length > 0
+      ? `${suspects.join(', ')}, the settings or their defaults may have changed`
+      : undefined
   return [change, ...corrections].filter(Boolean).join(', and ')
 }

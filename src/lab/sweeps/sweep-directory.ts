@@ -4,13 +4,15 @@
  */
 
 import { existsSync } from 'node:fs'
-import { appendFile, mkdir, rename, rm } from 'node:fs/promises'
+import { appendFile, mkdir, readdir, rename, rm } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { isPresent } from '../../daemon/state/damage/unreadable-file.ts'
+import { readIfExists } from '../../daemon/state/stored-file.ts'
 import { commandError } from '../../util/command-errors.ts'
 import { lockFile } from '../../util/file-lock.ts'
 import { writeFileAtomic } from '../../util/write-file.ts'
+import { isComparisonPicture } from '../report/comparison-pictures.ts'
 import { drawSweep, pictureNames } from '../report/pictures.ts'
 import { type JournalMatch, matchJournal, type Run, type SweepInputs } from '../report/runs.ts'
 import { curvesCsv, summarise, summaryCsv } from '../report/summary.ts'
@@ -149,6 +151,8 @@ export interface ResultFiles {
   readonly stale: readonly string[]
 }
 
+const sweepFileNames = [...pictureNames.map((name) => `${name}.svg`), ...siteFileNames, ...scoreFileNames]
+
 /** Returns the files that `medoid simulate` writes. */
 export async function sweepFiles(scenario: Scenario, results: readonly RunResult[]): Promise<ResultFiles> {
   const pictures = await drawSweep(scenario, results)
@@ -160,7 +164,7 @@ export async function sweepFiles(scenario: Scenario, results: readonly RunResult
       ...(await siteFiles(scenario, results)),
       ...scoreFiles(scenario.name, results),
     ],
-    stale: [...pictureNames.map((name) => `${name}.svg`), ...siteFileNames, ...scoreFileNames],
+    stale: sweepFileNames,
   }
 }
 
@@ -207,10 +211,22 @@ export async function setResultsAside(directory: string, runs: readonly Run[]): 
  * "runs.jsonl", which was already written during the runs.
  */
 export async function writeResults(directory: string, { files, stale }: ResultFiles): Promise<string[]> {
-  const gone = stale.filter((name) => !files.some((file) => file.name === name))
+  const outdated = await outdatedFiles(directory, files)
+  const gone = [...stale, ...outdated].filter((name) => !files.some((file) => file.name === name))
   await Promise.all(gone.map((name) => rm(join(directory, name), { force: true })))
   for (const { name, content } of files) await writeFileAtomic(join(directory, name), content)
   return ['runs.jsonl', ...files.map(({ name }) => name)]
+}
+
+/** Both commands write the same summary. If it changes, what the other one has written shows other results. */
+async function outdatedFiles(directory: string, files: readonly ResultFile[]): Promise<string[]> {
+  const summary = files.find(({ name }) => name === 'summary.csv')?.content
+  const earlier = await readIfExists(join(directory, 'summary.csv'))
+  if (earlier === undefined || earlier === summary) return []
+
+  const pictures = (await readdir(directory)).filter(isComparisonPicture)
+  // Without its pictures, a comparison.md may be the user's own.
+  return [...sweepFileNames, ...pictures, ...(pictures.length > 0 ? ['comparison.md'] : [])]
 }
 
 /**

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
-import { mkdtemp, readFile, writeFile } from 'node:fs/promises'
+import { mkdtemp, readdir, readFile, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -77,4 +77,19 @@ test('a comparison has a table for each f, with a row for each system and a colu
   )
   assert.match(page, /^- DRACO: refused: AGREEMENT_DRACO_UNEVEN/m)
   assert.match(await readFile(at('out/traffic-f1.svg'), 'utf8'), /<svg/)
+})
+
+test("simulate and compare keep each other's files in one directory only while the results are the same", async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'medoid-compare-'))
+  const [file, out] = [join(directory, 's.yaml'), join(directory, 'out')]
+  const filesAfter = async (command: string, steps: number) => {
+    await writeFile(file, `name: s\ntask: { data: quadratic, dimension: 8 }\ntraining: { steps: ${steps} }`)
+    await run(process.execPath, [testedCli, command, file, '--out', out])
+    const names = await readdir(out)
+    return ['loss.svg', 'comparison.md', 'traffic-f1.svg'].filter((name) => names.includes(name))
+  }
+  assert.deepEqual(await filesAfter('simulate', 5), ['loss.svg'])
+  assert.deepEqual(await filesAfter('compare', 5), ['loss.svg', 'comparison.md', 'traffic-f1.svg'])
+  assert.deepEqual(await filesAfter('simulate', 6), ['loss.svg'])
+  assert.deepEqual(await filesAfter('compare', 7), ['comparison.md', 'traffic-f1.svg'])
 })
