@@ -83,7 +83,10 @@ test("simulate and compare keep each other's files in one directory only while t
   const directory = await mkdtemp(join(tmpdir(), 'medoid-compare-'))
   const [file, out] = [join(directory, 's.yaml'), join(directory, 'out')]
   const filesAfter = async (command: string, steps: number) => {
-    await writeFile(file, `name: s\ntask: { data: quadratic, dimension: 8 }\ntraining: { steps: ${steps} }`)
+    await writeFile(
+      file,
+      `name: s\nf: 1\ntask: { data: quadratic, dimension: 8 }\ntraining: { steps: ${steps} }`,
+    )
     await run(process.execPath, [testedCli, command, file, '--out', out])
     const names = await readdir(out)
     return ['loss.svg', 'comparison.md', 'traffic-f1.svg'].filter((name) => names.includes(name))
