@@ -45,9 +45,10 @@ for (const name of pageNames)
     assert.ok(Number(final?.accuracy) >= minAccuracy, `the accuracy is ${final?.accuracy}`)
   })
 
-/** protocol-pages.test.ts checks that each recipe consists of `init`, `check` and `up`. */
+/** protocol-pages.test.ts checks that each recipe begins with `init`. */
 function firstRecipe(page: Page): { initOptions: string[]; outsideProof: boolean } {
-  const [init = '', , up = ''] = shellCommands({ ...page, ...section(page, 'Try it') })
+  const [init = '', ...others] = shellCommands({ ...page, ...section(page, 'Try it') })
+  const up = others.find((command) => command.startsWith('medoid up ')) ?? assert.fail('the recipe has no up')
   const words = (init.match(/'[^']*'|\S+/g) ?? []).map((word) => word.replaceAll("'", ''))
   return {
     initOptions: words.slice(words.indexOf('swarm.yaml') + 1),
