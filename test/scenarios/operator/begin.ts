@@ -23,7 +23,13 @@ const facts = `data: {kind: table, target: outcome, group: patient, classes: [il
   scales: {age: [50, 20], dose: [1, 0.5]}, levels: {ward: [a, b, c]}}\n`
 const initWords = {
   script: ['--script'],
-  table: setFlags(['task.data=own', 'data.kind=table', 'data.target=outcome', 'model=table:hidden=8']),
+  table: setFlags([
+    'task.data=own',
+    'data.kind=table',
+    'data.target=outcome',
+    'data.group=patient',
+    'model=table:hidden=8',
+  ]),
   private: ['--private', '--records', '300', '--facts', 'facts.yaml'],
 }
 
