@@ -54,6 +54,10 @@ export const exceptions: readonly Exception[] = [
     reason: 'receivers reject the update, and the size that it claims with it',
   },
   {
+    trials: /^attack switch-off:inflate=\S+ \| (?:learn|local-steps with defences)(?:,|$)/,
+    reason: 'these bases have no hidden layer, so the attack aims like margin, as its description says',
+  },
+  {
     trials: /^agreement\.tableLeeway=true /,
     reason: 'the setting changes only a swarm in which lookupTables finds a table',
   },
