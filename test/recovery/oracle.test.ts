@@ -79,7 +79,7 @@ const cases: Record<string, Case> = {
   },
   'three of seven': { sites: 7, victims: [1, 2, 3], sample: [7, 36] },
   'a call fails': { sites: 4, victims: [1], isQuantised: true, accident: failCall, sample: [12] },
-  'a read fails': { sites: 3, victims: [1], isQuantised: true, accident: failRead, sample: [20] },
+  'a read fails': { sites: 3, victims: [1], isQuantised: true, accident: failRead, sample: [0, 20] },
 }
 
 const learn = ['agreement.protocol=learn', 'agreement.rule=median', 'agreement.modelRule=trmean']

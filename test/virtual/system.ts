@@ -158,6 +158,8 @@ function replaceDevices(replace: Replace, { network, disks }: VirtualSystem): vo
   const withoutEffect = ['access', 'chmod', 'lstat', 'mkdtemp', 'readlink', 'rmdir', 'utimes', 'writeFile']
   for (const name of [...Object.keys(new VirtualDisk('').calls), ...withoutEffect])
     replace(files, name, async (_, path: string, ...args: unknown[]) => {
+      // No virtual disk is read-only.
+      if (name === 'access' && args[0] === fs.constants.W_OK) return undefined
       const disk = disks.find(({ directory }) => `${path}/`.startsWith(`${directory}/`))
       if (disk === undefined || withoutEffect.includes(name)) throw systemError('ENOENT', path)
       return Reflect.get(disk.calls, name)(path, ...args)
