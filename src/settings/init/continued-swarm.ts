@@ -2,6 +2,7 @@
 
 import { withSettings } from '../../util/settings-table.ts'
 import { hasMdaOnModels } from '../swarm-file/mda-on-models.ts'
+import { hasPlainRule } from '../swarm-file/missing-clamp.ts'
 import { type ResolvedSwarm, resolveUncheckedSwarm } from '../swarm-file/resolve-swarm.ts'
 import { derivedF } from '../swarm-file/swarm-defaults.ts'
 import { resolveOwnSwarm } from '../swarm-file/swarm-file.ts'
@@ -48,12 +49,12 @@ export function continuedSwarm(
 /** Leaves out what earlier releases chose unasked, and attackers or scripts have since shown to be harmful. */
 function withoutUnsafeValues(earlier: SwarmSettings, isForScript: boolean): object {
   const plain = swarmSchema.parse({})
-  const { agreement, training } = earlier
+  const { training } = earlier
   const swarm = resolveUncheckedSwarm(earlier)
   const hasPlainMomentum =
     training.momentum === plain.training.momentum && training.scriptMomentum === undefined
   const unsafe = {
-    'agreement.rule': swarm.protocol.recommendsClamp && agreement.rule === plain.agreement.rule,
+    'agreement.rule': hasPlainRule(swarm),
     'agreement.modelRule': hasMdaOnModels(swarm),
     'training.momentum': isForScript && hasPlainMomentum,
   }

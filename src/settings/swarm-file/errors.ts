@@ -86,9 +86,9 @@ export const swarmSentences: Sentences<SwarmProblem> = {
    */
   DAEMON_HARD_MASK: () =>
     'The swarm has server momentum and balanced batches, but no soft mask. That helps attackers. Set training.softMask to 4, or agreement.serverOptimiser to none, and start a new run.',
-  /** Warning: This run's MDA lacks the clamp. */
+  /** Warning: This run's rule lacks the clamp. */
   DAEMON_MISSING_CLAMP: () =>
-    "This run's rule is MDA without the clamp, so one attacker can ruin the model. A run keeps the rule with which it began. To go on from its model with the clamp, found a new swarm with: medoid init next.yaml --from DIR",
+    "This run's rule lacks the clamp, so one attacker can ruin the model. A run keeps the rule with which it began. To go on from its model with the clamp, found a new swarm with: medoid init next.yaml --from DIR",
   /** Warning: This protocol ignores `samples`, so all members count equally. Its log level is `info`. */
   DAEMON_EQUAL_WEIGHTS: ({ protocol }) =>
     `Under the protocol ${protocol}, a member with more samples gets no more weight: all count equally. If sites of different sizes must count by size, use the default protocol.`,

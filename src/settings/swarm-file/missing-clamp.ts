@@ -3,11 +3,17 @@ import { splitName } from '../../util/parameter.ts'
 import { hasMda } from '../defaults/defences.ts'
 import { swarmError } from './errors.ts'
 import type { ResolvedSwarm } from './resolve-swarm.ts'
+import { swarmSchema } from './swarm-schema.ts'
 
-/** Returns a warning if LEARN's MDA has no clamp, as in a stored run that began before the clamp was a default. */
-export function missingClampWarning({ settings, plan }: ResolvedSwarm): CodedError | undefined {
-  const isLearnMda = splitName(settings.agreement.protocol).name === 'learn' && hasMda(settings)
+/** Whether the swarm has the rule that a file gets if it names none and takes no defaults. That rule has no clamp. */
+export const hasPlainRule = ({ settings, protocol }: ResolvedSwarm): boolean =>
+  protocol.recommendsClamp === true && settings.agreement.rule === swarmSchema.parse({}).agreement.rule
+
+/** Returns a warning if LEARN's MDA or the plain rule has no clamp, as in a run that began before the clamp was a default. */
+export function missingClampWarning(swarm: ResolvedSwarm): CodedError | undefined {
+  const { settings, plan } = swarm
   // LEARN's theorem holds only without the clamp.
-  if (!isLearnMda || plan.f === 0 || plan.profile === 'proven' || plan.rule.isInHonestRange) return undefined
-  return swarmError({ code: 'DAEMON_MISSING_CLAMP' })
+  if (plan.f === 0 || plan.profile === 'proven' || plan.rule.isInHonestRange) return undefined
+  const isLearnMda = splitName(settings.agreement.protocol).name === 'learn' && hasMda(settings)
+  return isLearnMda || hasPlainRule(swarm) ? swarmError({ code: 'DAEMON_MISSING_CLAMP' }) : undefined
 }

@@ -38,6 +38,10 @@ async function finish(t: TestContext, cwd: string, run: RobustRun): Promise<Daem
   for (const member of others) members.push(start(member, await founder.invitation()))
   await Promise.all(members.map((member) => member.succeeds()))
 
+  // Only the handwritten file named no rule.
+  for (const { errors } of members)
+    assert.equal(errors.includes('DAEMON_MISSING_CLAMP'), run === 'handwritten')
+
   assert.deepEqual((await readMembership(join(cwd, run, first)))?.document, stored?.document)
   const record = join(run, first, 'record.json')
   await new Medoid(['verify', record, '--roster', rosterIn(resolve(cwd, record))], { cwd }).succeeds()

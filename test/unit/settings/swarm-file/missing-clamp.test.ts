@@ -14,3 +14,11 @@ test("LEARN's MDA gets a warning exactly if attackers meet no clamp", () => {
   assert.equal(warningFor('median', { defaults: 'plain' }), undefined)
   assert.equal(warningFor('mda', { defaults: 'plain', f: 0 }), undefined)
 })
+
+test('so does the rule of a file that named none, unless the defaults have added the clamp', () => {
+  for (const protocol of ['learn', 'local-steps']) {
+    const agreement = { protocol }
+    assert.equal(warningFor('', { agreement, defaults: 'plain' }), 'DAEMON_MISSING_CLAMP')
+    assert.equal(warningFor('', { agreement }), undefined)
+  }
+})
