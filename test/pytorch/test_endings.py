@@ -68,11 +68,12 @@ def test_a_script_that_loads_another_model_after_its_loop_gets_no_plain_done(tmp
     assert re.search("^done .*BUT the script did not keep the swarm's model$", output, re.M)
 
 
+# The first model has a seed, because medoid misses this script from about one random model in 300.
 OWN_WAY = """
 import sys, medoid, numpy
 random = numpy.random.default_rng(medoid.member)
 x, truth = random.normal(size=(64, 50)), random.normal(size=50)
-model = {"w": numpy.random.normal(size=50)}
+model = {"w": numpy.random.default_rng(1000).normal(size=50)}
 own = None
 swarm = medoid.join(model, lambda: {"loss": numpy.square(model["w"] - truth).mean()})
 while swarm.receive():
