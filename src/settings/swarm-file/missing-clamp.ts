@@ -14,6 +14,9 @@ export function missingClampWarning(swarm: ResolvedSwarm): CodedError | undefine
   const { settings, plan } = swarm
   // LEARN's theorem holds only without the clamp.
   if (plan.f === 0 || plan.profile === 'proven' || plan.rule.isInHonestRange) return undefined
-  const isLearnMda = splitName(settings.agreement.protocol).name === 'learn' && hasMda(settings)
-  return isLearnMda || hasPlainRule(swarm) ? swarmError({ code: 'DAEMON_MISSING_CLAMP' }) : undefined
+  const isLearn = splitName(settings.agreement.protocol).name === 'learn'
+  // The default protocol's private rule has no clamp on purpose.
+  if (!isLearn && settings.privacy !== undefined) return undefined
+  const lacksClamp = hasPlainRule(swarm) || (isLearn && hasMda(settings))
+  return lacksClamp ? swarmError({ code: 'DAEMON_MISSING_CLAMP' }) : undefined
 }

@@ -22,3 +22,9 @@ test('so does the rule of a file that named none, unless the defaults have added
     assert.equal(warningFor('', { agreement }), undefined)
   }
 })
+
+test('a private swarm gets the warning only under LEARN, because the default protocol would not add the clamp', () => {
+  const more = { defaults: 'plain', privacy: { epsilon: 3, delta: 1e-5, clip: 1 } }
+  assert.equal(warningFor('', { ...more, agreement: { protocol: 'learn' } }), 'DAEMON_MISSING_CLAMP')
+  assert.equal(warningFor('', { ...more, agreement: { protocol: 'local-steps' } }), undefined)
+})
