@@ -14,13 +14,13 @@
  */
 import { finishPass } from '../util/block-pass.ts'
 import type { Vector } from '../util/stored-data.ts'
-import { largestSize } from '../util/typed-array.ts'
+import { bytesOf, copyInto } from '../util/typed-array.ts'
 import type { AggregateFunction } from './gar.ts'
 import { blockMemory } from './kernels/block-memory.ts'
-import { squaredDistanceInRange } from './kernels/reference-loops.ts'
 import type { Pipeline, ReadyRule } from './pipeline.ts'
 import type { CombinationPass, Plan } from './plan.ts'
 import { runPlan } from './run.ts'
+import { toFirstRow } from './spread.ts'
 import {
   addTerm,
   dividedPass,
@@ -29,7 +29,7 @@ import {
   type Sweep,
   type Sweeps,
 } from './threads/divided-pass.ts'
-import { combineRange, originsOf, type StoredInputs } from './threads/stored-passes.ts'
+import { combineRange, originsOf, readRange, type StoredInputs } from './threads/stored-passes.ts'
 
 /** The coordinates `start` to `end - 1` of a model. */
 export interface TensorRange {
@@ -77,7 +77,9 @@ export function watchClamp<R extends Rule>(rule: R) {
     const origins = originsOf(vectors)
     if (last?.combination.kind !== 'clamped' || origins === undefined) return undefined
     const { combination, f } = last.combination
-    return { origins, start, pass: { ...last, combination }, f, result } satisfies ClampedRound
+    // Other threads cannot read a member's own gradient, so an unused start would keep all passes on this thread.
+    const used = last.withStart ? start : undefined
+    return { origins, start: used, pass: { ...last, combination }, f, result } satisfies ClampedRound
   }
 
   /** Describes a median or trimmed mean as a clamp on the share that input `own` has in the plain mean. */
@@ -108,7 +110,7 @@ export const leewayPass = dividedPass(
       const onTerm = (sizes: Float64Array) => {
         largest = largest.map((most, j) => Math.max(most, sizes[j] as number))
       }
-      yield { work: measureRows, input: round, range: table, width, onTerm }
+      yield { work: measureRows, input: round.origins, range: table, width, onTerm }
       yield widen(table, (largest.sort().at(-round.f - 1) as number) / n)
     }
     return changes
@@ -116,11 +118,11 @@ export const leewayPass = dividedPass(
 )
 
 /** Its terms are each input's largest absolute value in a row. */
-export const measureRows: RangeWork<ClampedRound> = {
+export const measureRows: RangeWork<ClampedRound['origins']> = {
   name: 'measure',
-  *run(round, range, onTerm) {
-    for (const { rows } of combineRange(round, range))
-      yield onTerm(Float64Array.from(rows, (row) => largestSize(row)))
+  *run(origins, range, onTerm) {
+    for (const rows of readRange(origins, range))
+      yield onTerm(Float64Array.from(rows, (row) => blockMemory().largestSize(row)))
     return true
   },
 }
@@ -134,15 +136,25 @@ export const widenRows: RangeWork<Widening> = {
   name: 'widen',
   *run({ result, f, room, ...round }, range, onTerm) {
     for (const { from, rows, combined } of combineRange(round, range)) {
-      const block = result.subarray(from, from + combined.length)
-      const distances = () =>
-        Float64Array.from(rows, (row) => squaredDistanceInRange(row, block, 0, block.length))
-      onTerm(distances().map((squared) => -squared))
+      const stored = bytesOf(result.subarray(from, from + combined.length))
+      // `combineRange` keeps its result in row 0, and the m inputs in the rows 1 to m.
+      const block = blockMemory().row(rows.length + 1, combined.length)
+      copyInto(stored, bytesOf(block))
+
+      onTerm(squaredDistances(block, rows).map((squared) => -squared))
       approach(block, combined, room === 'outage' ? outageRoom(rows, f) : room)
-      yield onTerm(distances())
+      copyInto(bytesOf(block), stored)
+      yield onTerm(squaredDistances(block, rows))
     }
     return true
   },
+}
+
+function squaredDistances(center: Float32Array, rows: readonly Float32Array[]): Float64Array {
+  const sums = new Float64Array(1 + rows.length)
+  const all = { vectors: [center, ...rows], mixes: [], checked: true, isCached: true }
+  blockMemory().kernels.reduce(toFirstRow(sums.length), all, 0, center.length, sums)
+  return sums.subarray(1)
 }
 
 /** How far values may move: one limit for all coordinates, or one for each. */
@@ -158,10 +170,10 @@ const outageFactor = 3
 function outageRoom(rows: readonly Float32Array[], f: number): Float32Array {
   const memory = blockMemory()
   const [m, length] = [rows.length, rows[0]?.length ?? 0]
-  // `combineRange` keeps its result in row 0, and the inputs in the rows 1 to m.
-  const result = memory.row(m + 1, length)
+  // The rows up to m + 1 are in use.
+  const result = memory.row(m + 2, length)
   const vectors = rows.map((row, j) => {
-    const magnitudes = memory.row(m + 2 + j, length)
+    const magnitudes = memory.row(m + 3 + j, length)
     for (let k = 0; k < length; k++) magnitudes[k] = Math.abs(row[k] as number)
     return magnitudes
   })

@@ -5,7 +5,7 @@
 
 import { wasmMemoryBytes } from '../../util/machine/address-space.ts'
 import { type BytesOrFile, type ReservedFile, readInto } from '../../util/stored-data.ts'
-import { allFinite, bytesOf, copyInto } from '../../util/typed-array.ts'
+import { allFinite, bytesOf, copyInto, largestSize } from '../../util/typed-array.ts'
 import { createSharedMemory } from '../../util/webassembly.ts'
 import { type Kernels, stripeLength } from './kernels.ts'
 import { referenceKernels } from './reference.ts'
@@ -117,6 +117,11 @@ export class BlockMemory {
       if (!Number.isFinite(this.simd.sum(row.byteOffset, row.byteLength))) break
     }
     return allFinite(vector.subarray(from))
+  }
+
+  /** Like the function `largestSize`, for a row of finite values. */
+  largestSize(row: Float32Array): number {
+    return this.simd?.largestSize(row.byteOffset, row.length) ?? largestSize(row)
   }
 
   /** out = a - b, for blocks of equal length. May overwrite `out` up to the next multiple of 16 coordinates. */

@@ -105,6 +105,12 @@ export const combineRows: RangeWork<CombinationInputs> = {
   },
 }
 
+/** Yields the inputs block by block. A block is valid until the next pause. */
+export function* readRange(origins: readonly VectorOrigin[], { start, end }: Range) {
+  for (let from = start; from < end; from += rowLength)
+    yield readOrigins(origins, from, Math.min(rowLength, end - from))
+}
+
 /**
  * Yields the inputs and the result of `pass`, block by block. A block is valid until the next pause.
  *

@@ -15,10 +15,11 @@ import type { SignKernels } from '../signs/sign-kernels.ts'
  * - `length`: a number of coordinates.
  * - `wide` (the boolean flag): true writes the result as float64, false as float32.
  *
- * Except for `touch` and `sum`, a return value of 0 means that an input was NaN or infinite.
+ * Except for `touch`, `largestSize` and `sum`, a return value of 0 means that an input was NaN or infinite.
  */
 export interface Kernel extends SignKernels {
   areFinite(rows: number, count: number, bytes: number): number
+  largestSize(row: number, length: number): number
   /** Brings the rows into the cache. */
   touch(rows: number, count: number, bytes: number): number
   mean(rows: number, count: number, bytes: number, share: number, out: number, wide: boolean): number

@@ -78,6 +78,7 @@ function openFiles(t: TestContext, vectors: readonly Float32Array[]) {
     stored: vectors.map((vector) => storedVector(storeBytes(scratch, bytesOf(vector)))),
     into: new Float32Array(scratch.allocate(4 * d)),
     threadsUsed: () => new Set(calls.calls.map((call) => call.this)).size,
+    passesOnThreads: () => new Set(calls.calls.map((call) => call.arguments[0])),
   }
 }
 
@@ -86,7 +87,7 @@ const assertSameBits = (found: Float32Array, expected: Float32Array) =>
 
 test("two threads give the bits of LEARN's rule in memory, with its distances and a table's leeway", async (t) => {
   const [vectors, strict] = [[0, 1, 2, 3, 4].map(drawVector), parseRule('normalise>nnm>mda>clamp')]
-  const { scratch, stored, into, threadsUsed } = openFiles(t, vectors)
+  const { scratch, stored, into, threadsUsed, passesOnThreads } = openFiles(t, vectors)
   const { rule, roundOf } = watchClamp(strict)
   const onDistances = t.mock.fn<(squared: Float64Array) => void>()
   await combineStored(rule, stored, 1, { scratch, into, onDistances })
@@ -96,12 +97,14 @@ test("two threads give the bits of LEARN's rule in memory, with its distances an
   assert.equal(threadsUsed(), 2)
 
   const leeway = { tables: [{ name: 'rows', start: 3, end: d - 100 }], n: 5 }
-  const round = { ...(roundOf(stored, into) ?? assert.fail()), ...leeway }
+  // As in a daemon, the member's own gradient lies in memory that no other thread can read.
+  const round = { ...(roundOf(stored, into, vectors[0]) ?? assert.fail()), ...leeway }
   assert.deepEqual(
     await scratch.run(leewayPass, round),
     finishPass(leewayPass, { ...round, result: clamped }),
   )
   assertSameBits(into, withLeeway(strict, leeway)(vectors, 1))
+  assert.ok(passesOnThreads().has('part of measure') && passesOnThreads().has('part of widen'))
 })
 
 test("two threads give the bits of the default protocol's rule on differences from one model", async (t) => {

@@ -78,6 +78,15 @@ export function greater(greatest: v128, x: v128): v128 {
   return i32x4.max_u(greatest, withoutSign(x))
 }
 
+/** Returns the largest absolute value that the function `greater` has collected. */
+// @ts-expect-error: decorator
+@inline
+export function sizeOfGreatest(seen: v128): f32 {
+  const ofPairs = i32x4.max_u(seen, i32x4.shuffle(seen, seen, 2, 3, 0, 1))
+  const ofAll = i32x4.max_u(ofPairs, i32x4.shuffle(ofPairs, ofPairs, 1, 0, 3, 2))
+  return reinterpret<f32>(i32x4.extract_lane(ofAll, 0) >>> 1)
+}
+
 // @ts-expect-error: decorator
 @inline
 export function sumOfLanes(x: v128): f32 {

@@ -2,7 +2,7 @@
  * Quantisation in groups of 256 values, with the same bits as gar/kernels/quantisation.ts, which describes
  * the format. `scales` and `packed` are the addresses of the groups' scales and of their packed levels.
  */
-import { allFinite, greater, sumOfLanes, widenLower, widenUpper } from './lanes'
+import { allFinite, greater, sizeOfGreatest, sumOfLanes, widenLower, widenUpper } from './lanes'
 
 const groupBytes: usize = 1024
 const droppedScaleBits: u32 = 0xfffff
@@ -79,7 +79,7 @@ export function packLevels(row: usize, groups: i32, bits: i32, scales: usize, pa
       continue
     }
     const largest = (1 << (bits - 1)) - 1
-    let scale = largestSize(seen) / <f32>largest
+    let scale = sizeOfGreatest(seen) / <f32>largest
     if (minScales != 0) scale = roundScaleUp(max(scale, load<f32>(minScales + 4 * group)))
     store<f32>(scales, scale)
     // A scale of 0 gives the level 0.
@@ -108,7 +108,7 @@ export function roundStochastically(row: usize, groups: i32, bits: i32, scales: 
   const highest = f32x4.splat(largest)
   let counters = i32x4.add(i32x4.splat(counter), i32x4(0, 1, 2, 3))
   for (; groups > 0; groups--, scales += 4) {
-    const scale = roundScaleUp(largestSize(greatestOfGroup(row)) / largest)
+    const scale = roundScaleUp(sizeOfGreatest(greatestOfGroup(row)) / largest)
     store<f32>(scales, scale)
     const factor = f32x4.splat(scale)
     const divisor = f32x4.splat(scale == 0 ? Infinity : scale)
@@ -139,14 +139,6 @@ function greatestOfGroup(row: usize): v128 {
     seen = greater(greater(seen, v128.load(row + k, 32)), v128.load(row + k, 48))
   }
   return seen
-}
-
-// @ts-expect-error: decorator
-@inline
-function largestSize(seen: v128): f32 {
-  const ofPairs = i32x4.max_u(seen, i32x4.shuffle(seen, seen, 2, 3, 0, 1))
-  const ofAll = i32x4.max_u(ofPairs, i32x4.shuffle(ofPairs, ofPairs, 1, 0, 3, 2))
-  return reinterpret<f32>(i32x4.extract_lane(ofAll, 0) >>> 1)
 }
 
 // @ts-expect-error: decorator

@@ -3,7 +3,7 @@
  * the size of a float32 row in bytes, a multiple of 64. Each row is read sequentially, so the processor can prefetch
  * it.
  */
-import { allFinite, greater, loadWide, narrow, put, widenLower, widenUpper } from './lanes'
+import { allFinite, greater, loadWide, narrow, put, sizeOfGreatest, widenLower, widenUpper } from './lanes'
 
 /**
  * Sets out[k] = share * (sum of row[k] over all rows). `out` holds float64 if `wide`, otherwise float32. Returns
@@ -136,6 +136,13 @@ export function areFinite(rows: usize, count: i32, bytes: usize): bool {
     }
   }
   return allFinite(i32x4.max_u(seen, seenToo))
+}
+
+export function largestSize(row: usize, length: i32): f32 {
+  let seen = i32x4.splat(0)
+  for (const end = row + 4 * (length & ~3); row < end; row += 16) seen = greater(seen, v128.load(row))
+  for (const end = row + 4 * (length & 3); row < end; row += 4) seen = greater(seen, v128.load32_zero(row))
+  return sizeOfGreatest(seen)
 }
 
 /**
