@@ -35,7 +35,7 @@ export function applyDeviceFlags<Flags extends DeviceFlags>(
     throw commandError({ code: 'COMMAND_CONFLICT', options: `--gpu and --backend ${backend}` })
   const ready = findCards().filter(({ number, obstacle }) => number !== undefined && obstacle === undefined)
   if (ready.length === 0)
-    throw badGpu(gpu, 'the number of an NVIDIA GPU, but none is ready here. Run medoid doctor')
+    throw badGpu(gpu, 'the number of an NVIDIA GPU, but none is ready here. Run medoid doctor without --gpu')
   const assigned = env.CUDA_VISIBLE_DEVICES
   if (assigned?.startsWith('MIG-')) {
     env.CUDA_VISIBLE_DEVICES = selectInstance(gpu, assigned)

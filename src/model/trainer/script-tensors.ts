@@ -41,8 +41,10 @@ export function placeTensors(
     return 'two tensors have the same name, or one is named __metadata__'
   const shared = layoutOf(tensors)
   const dimension = shared.at(-1)?.end ?? 0
-  if (!(dimension > 0 && dimension <= maxTrainerParameters))
-    return `the model has ${dimension} parameters, not 1 to ${maxTrainerParameters}`
+  const wrongSize = `the model has ${dimension} parameters, not 1 to ${maxTrainerParameters}`
+  if (dimension > maxTrainerParameters)
+    return `${wrongSize}. Freeze some of them, or train an adapter such as LoRA`
+  if (!(dimension > 0)) return wrongSize
 
   const roles = tensors.map((one) =>
     one.exact ? 'exact' : !isPlain && isBuffer(one) ? 'buffer' : 'parameter',

@@ -17,6 +17,10 @@ function isAccepted(line: string): boolean {
 test('a model may have 500,000,000 parameters', () => {
   assert.ok(isAccepted(helloLine({ tensors: tensorsOf([499_999_999, 1]) })))
   assert.ok(!isAccepted(helloLine({ tensors: tensorsOf([499_999_999, 2]) })))
+
+  const hello = parseScriptMessage(helloLine({ tensors: tensorsOf([499_999_999, 2]) }))
+  assert.ok(typeof hello !== 'string' && hello.kind === 'hello')
+  assert.match(`${placeTensors(hello, false)}`, /not 1 to 500000000. Freeze/)
 })
 
 test('a model may have 50,000 tensors', () => {
