@@ -69,7 +69,11 @@ test('a table of several blocks has one room, in memory and in files on another 
   const { rule, roundOf } = watchClamp(strict)
   const into = new Float32Array(scratch.allocate(4 * length))
   const round = roundOf(stored, await combineStored(rule, stored, 1, { scratch, into })) ?? assert.fail()
-  await scratch.run(leewayPass, { ...round, ...leeway })
+  const distances = () => vectors.map((one) => one.reduce((sum, x, k) => sum + (x - Number(into[k])) ** 2, 0))
+  const before = distances()
+  const added = await scratch.run(leewayPass, { ...round, ...leeway })
+  for (const [j, after] of distances().entries())
+    assert.ok(Math.abs(Number(before[j]) + Number(added[j]) - after) < 1e-9 * after, `input ${j}`)
   assert.deepEqual([into[2], into[8], into[70_003]], [0, 2, 0])
   assert.deepEqual(into, withLeeway(strict, leeway)(vectors, 1))
   const tensors = [table, { name: 'rest', start: table.end, end: length }]
